@@ -82,6 +82,14 @@ class FieldVisitor {
     Choice(field, names, index);
     value = static_cast<E>(index);
   }
+  // Visits an enumeration that has no default. An index of names.size() tells the visitor that it is unset.
+  template <typename E>
+  void OptionalEnumChoice(const Field& field, std::span<const std::string_view> names,
+                          std::optional<E>& value) {
+    size_t index = value ? static_cast<size_t>(*value) : names.size();
+    Choice(field, names, index);
+    if (index < names.size()) value = static_cast<E>(index);
+  }
   void Group(const Field& field, absl::FunctionRef<void(FieldVisitor&)> describe);
   template <typename T>
   void ListOf(const Field& field, std::vector<T>& items, void (*describe)(FieldVisitor&, T&));
