@@ -4,9 +4,9 @@
 #include <map>
 #include <utility>
 
-#include "broker/coordinator/group_partition.h"
 #include "broker/coordinator/shard_driver.h"
 #include "lib/base/check.h"
+#include "lib/kafka/group_partition.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -42,7 +42,8 @@ void GroupCoordinator::OnTopicFound(int32_t partitions) {
   DOHLE_CHECK(partitions > 0);
   for (auto i = static_cast<int32_t>(drivers_.size()); i < partitions; ++i) {
     env::Executor& executor = *parts_.executors[static_cast<size_t>(i) % parts_.executors.size()];
-    ShardDriver::Parts shard_parts{parts_.clock, parts_.random, parts_.blocking_pool, parts_.log, executor};
+    ShardDriver::Parts shard_parts{parts_.clock, parts_.random, parts_.blocking_pool,
+                                   parts_.log,   parts_.topics, executor};
     drivers_.push_back(std::make_shared<ShardDriver>(PartitionIndex(i), config_, shard_parts));
   }
   auto shards = std::make_shared<Shards>();
@@ -101,12 +102,12 @@ env::Task<void> GroupCoordinator::OnTransactionEnded(PartitionIndex partition, P
 }
 
 PartitionIndex GroupCoordinator::PartitionFor(std::string_view group_id) const {
-  return PartitionForGroup(group_id, partition_count());
+  return kafka::PartitionForGroup(group_id, partition_count());
 }
 
 ShardDriver& GroupCoordinator::ShardFor(std::string_view group_id) const {
   const std::shared_ptr<const Shards> all = shards();
-  const PartitionIndex partition = PartitionForGroup(group_id, static_cast<int32_t>(all->size()));
+  const PartitionIndex partition = kafka::PartitionForGroup(group_id, static_cast<int32_t>(all->size()));
   return *(*all)[static_cast<size_t>(partition.value())];
 }
 

@@ -6,6 +6,7 @@
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/group_offsets.h"
 #include "broker/coordinator/shard_driver.h"
+#include "lib/kafka/growth_announcement.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -52,6 +53,7 @@ kafka::OffsetCommitRequest CheckCommit(const kafka::OffsetCommitRequest& request
                                        const TopicLookup& topics, const TopicFilter& may_read,
                                        kafka::OffsetCommitResponse* rejected) {
   const bool by_id = version >= kFirstCommitWithTopicIds;
+  const bool announcement = kafka::IsGrowthGroup(request.group_id);
   kafka::OffsetCommitRequest accepted;
   accepted.group_id = request.group_id;
   accepted.generation_id_or_member_epoch = request.generation_id_or_member_epoch;
@@ -69,13 +71,14 @@ kafka::OffsetCommitRequest CheckCommit(const kafka::OffsetCommitRequest& request
     } else if (!Allowed(may_read, name)) {
       error = ErrorCode::kTopicAuthorizationFailed;
     } else if (!found) {
-      error = ErrorCode::kUnknownTopicOrPartition;
+      error = announcement ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
     }
     kafka::OffsetCommitRequest::OffsetCommitRequestTopic good;
     for (const auto& partition : topic.partitions) {
       const bool exists =
           found && partition.partition_index >= 0 && partition.partition_index < found->partition_count;
-      if (error == ErrorCode::kNone && exists) {
+      const bool valid = announcement ? partition.partition_index == kafka::kGrowthPartitionIndex : exists;
+      if (error == ErrorCode::kNone && valid) {
         good.partitions.push_back(partition);
         continue;
       }
@@ -181,13 +184,19 @@ std::vector<kafka::OffsetFetchResponse::OffsetFetchResponseTopics> TakeUnreadabl
   return unreadable;
 }
 
-// Of the answer to a fetch of all topics: only what may be seen, and what can be named in that version.
+// Filters the response to a fetch of all topics. It keeps the topics that the client may describe and that
+// this version can name. It omits the start offsets of partitions that are announced but do not exist yet,
+// because tools would look for the leaders of those partitions.
 void KeepDescribable(FetchedGroup& fetched, int16_t version, const TopicLookup& topics,
                      const TopicFilter& may_describe) {
   std::erase_if(fetched.topics, [&](auto& topic) {
     if (!Allowed(may_describe, topic.name)) return true;
-    if (version < kFirstFetchWithTopicIds) return false;
     const std::optional<TopicLookup::Topic> found = topics.Find(topic.name);
+    std::erase_if(topic.partitions, [&found](const auto& partition) {
+      return found && partition.partition_index >= found->partition_count && partition.committed_offset == 0;
+    });
+    if (topic.partitions.empty()) return true;
+    if (version < kFirstFetchWithTopicIds) return false;
     if (found) topic.topic_id = found->id;
     return topic.topic_id.is_zero();
   });

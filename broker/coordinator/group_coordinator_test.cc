@@ -7,13 +7,13 @@
 #include <map>
 #include <string>
 
-#include "broker/coordinator/group_partition.h"
 #include "broker/coordinator/responses.h"
 #include "broker/coordinator/shard_driver.h"
 #include "lib/base/string_map.h"
 #include "lib/env/posix/test_seed.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/env/sleep.h"
+#include "lib/kafka/group_partition.h"
 #include "lib/kafka/record_batch.h"
 
 namespace dohle::coordinator {
@@ -429,15 +429,15 @@ TEST_F(GroupCoordinatorTest, AVisitorSeesAllGroups) {
 
 TEST(GroupPartition, IsJavasHash) {
   // From java.lang.String.hashCode.
-  EXPECT_EQ(JavaHash(""), 0);
-  EXPECT_EQ(JavaHash("a"), 97);
-  EXPECT_EQ(JavaHash("polygenelubricants"), INT32_MIN);
-  EXPECT_EQ(JavaHash("\xc3\xa4"), 228);                         // one unit
-  EXPECT_EQ(JavaHash("\xf0\x9f\x90\xa6"), 55357 * 31 + 56358);  // a surrogate pair
-  EXPECT_EQ(PartitionForGroup("polygenelubricants", 50), PartitionIndex(0));
+  EXPECT_EQ(kafka::JavaHash(""), 0);
+  EXPECT_EQ(kafka::JavaHash("a"), 97);
+  EXPECT_EQ(kafka::JavaHash("polygenelubricants"), INT32_MIN);
+  EXPECT_EQ(kafka::JavaHash("\xc3\xa4"), 228);                         // one unit
+  EXPECT_EQ(kafka::JavaHash("\xf0\x9f\x90\xa6"), 55357 * 31 + 56358);  // a surrogate pair
+  EXPECT_EQ(kafka::PartitionForGroup("polygenelubricants", 50), PartitionIndex(0));
   // Where Apache Kafka put them, of 5 partitions.
-  EXPECT_EQ(PartitionForGroup("g-classic", 5), PartitionIndex(3));
-  EXPECT_EQ(PartitionForGroup("g-new", 5), PartitionIndex(3));
+  EXPECT_EQ(kafka::PartitionForGroup("g-classic", 5), PartitionIndex(3));
+  EXPECT_EQ(kafka::PartitionForGroup("g-new", 5), PartitionIndex(3));
 }
 
 }  // namespace

@@ -67,6 +67,7 @@ ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetComm
 
 void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& request) {
   const ErrorCode error = ValidateCommit(call, request);
+  if (error == ErrorCode::kNone) growth_.OnCommit(request);
   kafka::OffsetCommitResponse response;
   std::vector<Record> records;
   CommittedOffset offset;
@@ -300,6 +301,7 @@ void GroupOffsets::FlushIfLarge(std::vector<Record>& records) {
 }
 
 void GroupOffsets::Expire() {
+  growth_.RemoveCompleted();
   std::vector<std::string> ids;
   ids.reserve(core_.groups().size());
   for (const auto& [id, slot] : core_.groups()) {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/coordinator/growth_announcements.h"
 #include "broker/coordinator/membership.h"
 #include "broker/coordinator/shard_core.h"
 #include "lib/base/uuid.h"
@@ -24,7 +25,8 @@ struct DeletedTopic {
 
 class GroupOffsets {
  public:
-  GroupOffsets(ShardCore& core, Membership& membership) : core_(core), membership_(membership) {}
+  GroupOffsets(ShardCore& core, Membership& membership, GrowthAnnouncements& growth)
+      : core_(core), membership_(membership), growth_(growth) {}
 
   // Topics carry name and id both, whatever the version: the caller has resolved them.
   void Commit(const Call& call, const kafka::OffsetCommitRequest& request);
@@ -53,6 +55,7 @@ class GroupOffsets {
 
   ShardCore& core_;
   Membership& membership_;
+  GrowthAnnouncements& growth_;
 };
 
 }  // namespace dohle::coordinator

@@ -39,17 +39,22 @@ std::string DumpMember(const Member& member, const Group& group) {
 
 }  // namespace
 
-GroupShard::GroupShard(const GroupConfig& config, env::Random& random)
-    : core_(config, random), membership_(core_), offsets_(core_, membership_) {}
+GroupShard::GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics)
+    : core_(config, random),
+      membership_(core_),
+      growth_(core_, topics),
+      offsets_(core_, membership_, growth_) {}
 
 Effects GroupShard::Join(const Call& call, const kafka::JoinGroupRequest& request, Instant now) {
   core_.now = now;
   membership_.Join(call, request);
+  growth_.OnJoin(request);
   return core_.TakeEffects();
 }
 
 Effects GroupShard::Sync(const Call& call, const kafka::SyncGroupRequest& request, Instant now) {
   core_.now = now;
+  growth_.OnSync(request);
   membership_.Sync(call, request);
   return core_.TakeEffects();
 }
@@ -68,7 +73,11 @@ Effects GroupShard::Leave(const Call& call, const kafka::LeaveGroupRequest& requ
 
 Effects GroupShard::Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now) {
   core_.now = now;
-  offsets_.Commit(call, request);
+  if (kafka::IsGrowthGroup(request.group_id)) {
+    growth_.Announce(call, request);
+  } else {
+    offsets_.Commit(call, request);
+  }
   return core_.TakeEffects();
 }
 
@@ -153,6 +162,7 @@ Effects GroupShard::OnLoaded(Instant now) {
   // stable offsets would wait for ever. So their commit is refused (WriteTxnMarkers).
   core_.offsets.ForgetTransactions();
   membership_.OnLoaded();
+  growth_.OnLoaded();
   ScheduleExpiry();
   return core_.TakeEffects();
 }
@@ -203,7 +213,8 @@ void GroupShard::List(const kafka::ListGroupsRequest& request,
                       std::vector<kafka::ListGroupsResponse::ListedGroup>* groups) const {
   for (const std::string& id : core_.GroupIds()) {
     const Group* group = core_.FindCommittedGroup(id);
-    if (group == nullptr || !Matches(request.states_filter, ToString(group->state())) ||
+    if (group == nullptr || kafka::IsGrowthGroup(id) ||
+        !Matches(request.states_filter, ToString(group->state())) ||
         !Matches(request.types_filter, ToString(group->type))) {
       continue;
     }

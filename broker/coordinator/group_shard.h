@@ -18,10 +18,12 @@
 #include <vector>
 
 #include "broker/coordinator/group_offsets.h"
+#include "broker/coordinator/growth_announcements.h"
 #include "broker/coordinator/membership.h"
 #include "broker/coordinator/shard_core.h"
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
+#include "lib/kafka/growth_announcement.h"
 #include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/list_groups_request.h"
 #include "lib/kafka/messages/list_groups_response.h"
@@ -41,8 +43,8 @@ struct GroupView {
 
 class GroupShard {
  public:
-  // Both outlive the shard.
-  GroupShard(const GroupConfig& config, env::Random& random);
+  // All arguments must outlive the shard. `topics` is only needed for growth announcements.
+  GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics = nullptr);
 
   // Loading: every record of the partition, in order, before anything else; then OnLoaded once. Replay fails
   // only for records that can't be read; unknown record types are skipped, as they may be of a newer version.
@@ -58,7 +60,8 @@ class GroupShard {
   Effects Heartbeat(const Call& call, const kafka::HeartbeatRequest& request, Instant now);
   // `members` is filled whatever the version.
   Effects Leave(const Call& call, const kafka::LeaveGroupRequest& request, Instant now);
-  // Topics carry name and id both, whatever the version.
+  // Topics carry both their name and their id in every version. A commit for a reserved group is a growth
+  // announcement (growth_announcements.h).
   Effects Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now);
   Effects Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable, Instant now);
   Effects Delete(const Call& call, const kafka::OffsetDeleteRequest& request, Instant now);
@@ -87,11 +90,12 @@ class GroupShard {
   Effects Advance(Instant now);
 
   std::vector<std::string> GroupIds() const;
-  // Nothing if there is no such group. Offsets of topics and partitions in no order, as committed.
+  // Calls `visitor` with the group and its committed offsets, which are in no particular order. Returns false
+  // if the group does not exist or is reserved for growth announcements.
   template <typename Visitor>
   bool Visit(std::string_view group_id, Visitor&& visitor) const {
     const Group* group = core_.FindCommittedGroup(group_id);
-    if (group == nullptr) return false;
+    if (group == nullptr || kafka::IsGrowthGroup(group_id)) return false;
     visitor(GroupView{*group, ViewOffsets(group_id)});
     return true;
   }
@@ -119,6 +123,7 @@ class GroupShard {
 
   ShardCore core_;
   Membership membership_;
+  GrowthAnnouncements growth_;
   GroupOffsets offsets_;
 };
 

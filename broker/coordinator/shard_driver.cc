@@ -103,7 +103,7 @@ env::Task<void> ShardDriver::Load(uint64_t incarnation) {
 }
 
 env::Task<StatusOr<std::unique_ptr<GroupShard>>> ShardDriver::ReadLog(uint64_t incarnation) {
-  auto shard = std::make_unique<GroupShard>(config_, parts_.random);
+  auto shard = std::make_unique<GroupShard>(config_, parts_.random, &parts_.topics);
   shard->StartLoading(Now());
   Offset next(0);
   for (bool at_end = false; !at_end;) {

@@ -38,6 +38,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
     env::Random& random;
     env::BlockingPool& blocking_pool;
     PartitionLog& log;
+    const TopicLookup& topics;
     env::Executor& executor;  // of its timers and its loading
   };
   ShardDriver(PartitionIndex partition, const GroupConfig& config, Parts parts)

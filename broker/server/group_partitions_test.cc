@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "broker/coordinator/group_coordinator.h"
-#include "broker/coordinator/group_partition.h"
 #include "broker/metadata/image.h"
 #include "broker/replica/partition.h"
 #include "broker/replica/partition_registry.h"
@@ -17,6 +16,7 @@
 #include "broker/storage/test_batches.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/error_code.h"
+#include "lib/kafka/group_partition.h"
 #include "lib/kafka/messages/heartbeat_request.h"
 #include "lib/kafka/messages/heartbeat_response.h"
 
@@ -152,7 +152,7 @@ TEST_F(GroupPublisherTest, TheTopicTellsHowManyPartitionsThereAre) {
   Publish(kSelf, 3, kOurs, true);
   EXPECT_EQ(groups_->partition_count(), 4);
   for (const char* group : {"a", "b", "c", "d", "e"}) {
-    EXPECT_EQ(groups_->PartitionFor(group), coordinator::PartitionForGroup(group, 4));
+    EXPECT_EQ(groups_->PartitionFor(group), kafka::PartitionForGroup(group, 4));
     EXPECT_TRUE(Coordinates(group)) << group;
   }
 }

@@ -40,6 +40,7 @@ add_dependencies(kafka_messages kafka_protocol)
 # What users link: the messages and everything around them.
 dohle_library(kafka
   SRCS compression.cc compression_streams.cc control_record.cc error_code.cc record.cc record_batch.cc record_batch_builder.cc
+    group_partition.cc
   DEPS kafka_messages PkgConfig::LZ4 PkgConfig::ZSTD ZLIB::ZLIB ${SNAPPY_LIBRARY})
 
 dohle_test(kafka_test

@@ -3,6 +3,7 @@
 
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
+#include "operator/reconcile/topic/partition_growth.h"
 #include "operator/reconcile/topic/topic_reconciler.h"
 #include "operator/reconcile/topic/topic_throttle.h"
 
@@ -82,16 +83,21 @@ env::Task<void> TopicReconciler::Create(Turn* turn) {
 
 env::Task<void> TopicReconciler::Grow(Turn* turn) {
   std::vector<Item*> items;
-  std::vector<kafka::client::TopicGrowth> topics;
+  std::vector<PartitionGrowth> growths;
   for (Item& item : turn->items) {
-    if (!item.failure.ok() || !item.decision.grow) continue;
+    if (!item.failure.ok()) continue;
+    std::optional<PartitionGrowth> growth = PlanGrowth(item.input, item.decision);
+    if (!growth) continue;
     items.push_back(&item);
-    topics.push_back(*item.decision.grow);
+    growths.push_back(std::move(*growth));
   }
   if (items.empty()) co_return;
-  const std::vector<Status> results = co_await kafka_->admin.CreatePartitions(std::move(topics));
+  std::function<bool()> may_act = [this] { return MayAct(); };
+  const std::vector<GrowthOutcome> outcomes =
+      co_await GrowTopics(kafka_.get(), std::move(growths), std::move(may_act));
   for (size_t i = 0; i < items.size(); ++i) {
-    if (!results[i].ok()) Failed(*items[i], turn->world, results[i]);
+    if (!outcomes[i].status.ok()) Failed(*items[i], turn->world, outcomes[i].status);
+    if (outcomes[i].warning) items[i]->decision.events.push_back(*outcomes[i].warning);
   }
 }
 

@@ -1,6 +1,6 @@
-#include "broker/coordinator/group_partition.h"
+#include "lib/kafka/group_partition.h"
 
-namespace dohle::coordinator {
+namespace dohle::kafka {
 namespace {
 
 constexpr uint32_t kReplacement = 0xFFFD;
@@ -56,4 +56,4 @@ PartitionIndex PartitionForGroup(std::string_view group_id, int32_t partitions) 
   return PartitionIndex(positive % partitions);
 }
 
-}  // namespace dohle::coordinator
+}  // namespace dohle::kafka

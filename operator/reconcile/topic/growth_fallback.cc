@@ -1,0 +1,145 @@
+#include "operator/reconcile/topic/growth_fallback.h"
+
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "lib/env/sleep.h"
+#include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/group_partition.h"
+#include "lib/kafka/growth_announcement.h"
+#include "lib/kafka/messages/consumer_group_describe_request.h"
+#include "lib/kafka/messages/consumer_group_describe_response.h"
+#include "lib/kafka/messages/consumer_protocol_subscription.h"
+#include "lib/kafka/messages/describe_groups_request.h"
+#include "lib/kafka/messages/describe_groups_response.h"
+#include "lib/kafka/messages/offset_commit_request.h"
+#include "lib/kafka/messages/offset_commit_response.h"
+#include "lib/kafka/reader.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// A coordinator refuses offsets until it has learned of the new partitions. All groups share these retries.
+constexpr int kMaxStartOffsetRetries = 25;
+constexpr absl::Duration kStartOffsetBackoff = absl::Milliseconds(200);
+// These versions name topics by name.
+constexpr kafka::VersionRange kStartOffsetCommitVersions{7, 9};
+
+}  // namespace
+
+env::Task<void> GrowthFallback::FindConsumers(CoordinatorShards shards) {
+  const kafka::client::GroupListings listings = co_await kafka_.admin.ListGroups();
+  lookup_.Update(listings.status);
+  std::vector<std::string> group_ids;
+  for (const kafka::client::GroupListing& group : listings.groups) {
+    const int32_t shard = kafka::PartitionForGroup(group.id, shards.count).value();
+    if (!shards.selected.contains(shard) || kafka::IsGrowthGroup(group.id)) continue;
+    // Share groups do not keep committed offsets.
+    if (absl::EqualsIgnoreCase(group.type, "share")) continue;
+    group_ids.push_back(group.id);
+    if (group.protocol_type != "consumer" || group.state == "Empty") continue;
+    Status described;
+    if (absl::EqualsIgnoreCase(group.type, "consumer")) {
+      described = co_await FindConsumerSubscriptions(group.id);
+    } else {
+      described = co_await FindClassicSubscriptions(group.id);
+    }
+    if (!absl::IsNotFound(described)) lookup_.Update(described);
+  }
+  const auto offsets = co_await kafka_.admin.FetchOffsets(group_ids);
+  for (size_t i = 0; i < group_ids.size(); ++i) {
+    if (!offsets[i].ok()) {
+      if (!absl::IsNotFound(offsets[i].status())) lookup_.Update(offsets[i].status());
+      continue;
+    }
+    for (const auto& offset : *offsets[i]) groups_by_topic_[offset.topic].insert(group_ids[i]);
+  }
+}
+
+env::Task<Status> GrowthFallback::FindClassicSubscriptions(std::string group_id) {
+  kafka::DescribeGroupsRequest request;
+  request.groups.emplace_back(group_id);
+  kafka::client::Route route = kafka::client::Route::Coordinator(group_id);
+  const auto answer = co_await kafka_.client.Call<kafka::DescribeGroupsResponse>(
+      std::move(route), std::move(request), kafka::DescribeGroupsRequest::kVersions);
+  if (!answer.ok()) co_return answer.status();
+  for (const auto& group : answer->message.groups) {
+    if (group.error_code != 0) co_return kafka::client::StatusFromKafka(group.error_code);
+    for (const auto& member : group.members) {
+      // Every version of a subscription starts with the version number and the fields of version 0.
+      kafka::Reader reader(member.member_metadata.view());
+      reader.Int16();
+      kafka::ConsumerProtocolSubscription subscription;
+      if (!Decode(reader, 0, &subscription).ok()) continue;
+      for (const kafka::Text& topic : subscription.topics) {
+        groups_by_topic_[std::string(topic.view())].insert(group_id);
+      }
+    }
+  }
+  co_return OkStatus();
+}
+
+// Groups of the consumer protocol of KIP-848 have their own request.
+env::Task<Status> GrowthFallback::FindConsumerSubscriptions(std::string group_id) {
+  kafka::ConsumerGroupDescribeRequest request;
+  request.group_ids.emplace_back(group_id);
+  kafka::client::Route route = kafka::client::Route::Coordinator(group_id);
+  const auto answer = co_await kafka_.client.Call<kafka::ConsumerGroupDescribeResponse>(
+      std::move(route), std::move(request), kafka::ConsumerGroupDescribeRequest::kVersions);
+  if (!answer.ok()) co_return answer.status();
+  for (const auto& group : answer->message.groups) {
+    if (group.error_code != 0) co_return kafka::client::StatusFromKafka(group.error_code);
+    for (const auto& member : group.members) {
+      // Unlike the list of subscribed names, the assignment also covers subscriptions by pattern.
+      for (const auto& topic : member.target_assignment.topic_partitions) {
+        groups_by_topic_[std::string(topic.topic_name.view())].insert(group_id);
+      }
+    }
+  }
+  co_return OkStatus();
+}
+
+env::Task<GroupsAtRisk> GrowthFallback::CommitStartOffsets(PartitionGrowth growth) {
+  GroupsAtRisk risk;
+  risk.lookup = lookup_;
+  const std::set<std::string> groups = groups_by_topic_[growth.topic];
+  for (const std::string& group_id : groups) {
+    Status committed = co_await CommitForGroup(group_id, growth);
+    while ((absl::IsNotFound(committed) || absl::IsUnavailable(committed)) &&
+           ++retries_ <= kMaxStartOffsetRetries) {
+      kafka_.client.ForgetCoordinator(group_id);
+      co_await env::Sleep(kStartOffsetBackoff);
+      committed = co_await CommitForGroup(group_id, growth);
+    }
+    if (!committed.ok()) risk.groups.insert(group_id);
+  }
+  co_return risk;
+}
+
+env::Task<Status> GrowthFallback::CommitForGroup(std::string group_id, PartitionGrowth growth) {
+  // The protocol has no conditional commit, so the offsets are read immediately before every attempt.
+  const std::vector<std::string> one_group = {group_id};
+  const auto offsets = co_await kafka_.admin.FetchOffsets(one_group);
+  if (!offsets[0].ok()) co_return offsets[0].status();
+  kafka::OffsetCommitRequest request;
+  request.group_id = group_id;
+  auto& topic = request.topics.emplace_back();
+  topic.name = growth.topic;
+  for (const int32_t partition : PartitionsWithoutOffset(growth, *offsets[0])) {
+    topic.partitions.push_back({partition, 0});
+  }
+  if (topic.partitions.empty()) co_return OkStatus();
+  kafka::client::Route route = kafka::client::Route::Coordinator(group_id);
+  const auto answer = co_await kafka_.client.Call<kafka::OffsetCommitResponse>(
+      std::move(route), std::move(request), kStartOffsetCommitVersions);
+  if (!answer.ok()) co_return answer.status();
+  Status status;
+  for (const auto& result : answer->message.topics) {
+    for (const auto& partition : result.partitions) {
+      status.Update(kafka::client::StatusFromKafka(partition.error_code));
+    }
+  }
+  co_return status;
+}
+
+}  // namespace dohle::reconcile
