@@ -195,6 +195,9 @@ struct Operator::Parts {
          [](const api::ClusterStatus& s) { return static_cast<double>(s.offline_partitions); }},
         {"dohle_cluster_under_replicated_partitions", "Partitions with fewer in-sync replicas than replicas.",
          [](const api::ClusterStatus& s) { return static_cast<double>(s.under_replicated_partitions); }},
+        {"dohle_cluster_topics_at_risk",
+         "Number of topics that the failure of one broker would make unavailable.",
+         [](const api::ClusterStatus& s) { return static_cast<double>(s.fault_tolerance.topics_at_risk); }},
         {"dohle_cluster_brokers_ready", "Brokers that are ready.",
          [](const api::ClusterStatus& s) { return static_cast<double>(s.ready_replicas); }},
     };

@@ -20,7 +20,9 @@ std::string Why(const std::vector<api::Condition>& conditions) {
   const api::Condition* degraded = api::FindCondition(conditions, "Degraded");
   if (degraded != nullptr && degraded->status == "True") return degraded->message;
   const api::Condition* ready = api::FindCondition(conditions, "Ready");
-  return ready == nullptr || ready->status == "True" ? "" : ready->message;
+  if (ready != nullptr && ready->status != "True") return ready->message;
+  const api::Condition* progressing = api::FindCondition(conditions, "Progressing");
+  return progressing != nullptr && progressing->status == "True" ? progressing->message : "";
 }
 
 bool Ready(const std::vector<api::Condition>& conditions) {

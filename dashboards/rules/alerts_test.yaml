@@ -155,6 +155,18 @@ tests:
       - expr: ALERTS{alertname="DohleClusterNotReady", alertstate="firing"}
         eval_time: 15m
         exp_samples: [{labels: 'ALERTS{alertname="DohleClusterNotReady", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c"}', value: 1}]
+  - name: DohleTopicsAtRisk
+    interval: 1m
+    input_series:
+      - {series: 'dohle_cluster_topics_at_risk{namespace="n", dohle_cluster="c"}', values: "0 0 2x20"}
+      - {series: 'dohle_cluster_brokers{namespace="n", dohle_cluster="c"}', values: "3x22"}
+      - {series: 'dohle_cluster_topics_at_risk{namespace="n", dohle_cluster="single"}', values: "2x22"}
+      - {series: 'dohle_cluster_brokers{namespace="n", dohle_cluster="single"}', values: "1x22"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleTopicsAtRisk", alertstate="firing"}', eval_time: 9m}
+      - expr: ALERTS{alertname="DohleTopicsAtRisk", alertstate="firing"}
+        eval_time: 15m
+        exp_samples: [{labels: 'ALERTS{alertname="DohleTopicsAtRisk", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c"}', value: 1}]
   - name: DohleTopicNotReady
     interval: 1m
     input_series:

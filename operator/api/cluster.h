@@ -221,6 +221,18 @@ struct UpgradeStatus {
   std::vector<ImageRecord> images;  // the last kMaxImageRecords, the present one last
 };
 
+// A topic that the failure of one broker would make unavailable.
+struct TopicAtRisk {
+  std::string name;
+  std::string message;  // A sentence that explains the risk.
+};
+inline constexpr size_t kMaxListedTopicsAtRisk = 50;
+
+struct FaultToleranceStatus {
+  int64_t topics_at_risk = 0;
+  std::vector<TopicAtRisk> topics;  // Lists at most kMaxListedTopicsAtRisk of them, sorted by name.
+};
+
 struct ClusterStatus {
   int64_t observed_generation = 0;
   std::string phase;  // Pending, Creating, Ready, Updating, Degraded, Paused, Hibernated, Deleting, Invalid
@@ -232,6 +244,7 @@ struct ClusterStatus {
   std::vector<ControllerStatus> controllers;
   std::vector<ListenerStatus> listeners;
   int64_t offline_partitions = 0, under_replicated_partitions = 0;
+  FaultToleranceStatus fault_tolerance;
   std::vector<PlanStep> plan;  // at most kMaxPlanSteps, in order
   BalanceStatus balance;
   UpgradeStatus upgrade;

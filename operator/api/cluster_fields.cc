@@ -436,6 +436,20 @@ void DescribeUpgradeStatus(FieldVisitor& v, UpgradeStatus& u) {
            DescribeImageRecord);
 }
 
+void DescribeTopicAtRisk(FieldVisitor& v, TopicAtRisk& topic) {
+  v.PlainText({.name = "name", .doc = "The name of the Kafka topic."}, topic.name);
+  v.PlainText({.name = "message", .doc = "Explains why the topic is at risk."}, topic.message);
+}
+
+void DescribeFaultTolerance(FieldVisitor& v, FaultToleranceStatus& status) {
+  v.Integer64({.name = "topicsAtRisk",
+               .doc = "The number of topics that the failure of one broker would take offline or close to "
+                      "producers that use `acks=all`."},
+              status.topics_at_risk);
+  v.ListOf({.name = "topics", .doc = "The first 50 of those topics, sorted by name."}, status.topics,
+           DescribeTopicAtRisk);
+}
+
 void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
   v.Integer64({.name = "observedGeneration", .doc = "The generation of the spec that this is about."},
               s.observed_generation);
@@ -452,6 +466,8 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
   v.Integer64({.name = "offlinePartitions", .doc = "Partitions that have no leader."}, s.offline_partitions);
   v.Integer64({.name = "underReplicatedPartitions", .doc = "Partitions that lack replicas in sync."},
               s.under_replicated_partitions);
+  v.Group({.name = "faultTolerance", .doc = "Reports which topics depend on a single broker."},
+          [&](FieldVisitor& w) { DescribeFaultTolerance(w, s.fault_tolerance); });
   v.ListOf({.name = "plan", .doc = "What the operator will do next, in this order, and why."}, s.plan,
            DescribePlanStep);
   v.Group({.name = "balance", .doc = "Plans that even out loads, by id."}, [&](FieldVisitor& w) {

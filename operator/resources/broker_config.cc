@@ -105,11 +105,13 @@ std::string QuorumBootstrap(const Subject& subject) {
   return fmt::format("{}", fmt::join(servers, ","));
 }
 
-int32_t DefaultReplicas(const api::ClusterSpec& spec) { return std::min(spec.brokers, kWantedReplicas); }
+int32_t DefaultReplicasFor(int32_t brokers) { return std::min(brokers, kWantedReplicas); }
+int32_t DefaultMinInSyncReplicasFor(int32_t brokers) { return brokers >= kWantedReplicas ? 2 : 1; }
+int32_t DefaultReplicas(const api::ClusterSpec& spec) { return DefaultReplicasFor(spec.brokers); }
 
 ConfigValues DefaultConfig(const api::ClusterSpec& spec) {
   const std::string replicas = fmt::format("{}", DefaultReplicas(spec));
-  const std::string in_sync = spec.brokers >= kWantedReplicas ? "2" : "1";
+  const std::string in_sync = fmt::format("{}", DefaultMinInSyncReplicasFor(spec.brokers));
   return {{"default.replication.factor", replicas},
           {"min.insync.replicas", in_sync},
           {"offsets.topic.replication.factor", replicas},

@@ -18,7 +18,11 @@ const api::Listener& InnerListener(const api::ClusterSpec& spec);
 // Kafka's name of the one between controllers.
 inline constexpr std::string_view kControllerListenerName = "CONTROLLER";
 
-// How many replicas what has none of its own gets: 3, as far as there are brokers.
+// Return the default replication factor (3, or `brokers` if that is less) and the default
+// min.insync.replicas (2 if that leaves room for one failure, otherwise 1) for a number of brokers.
+int32_t DefaultReplicasFor(int32_t brokers);
+int32_t DefaultMinInSyncReplicasFor(int32_t brokers);
+// Returns DefaultReplicasFor(spec.brokers).
 int32_t DefaultReplicas(const api::ClusterSpec& spec);
 // What the operator sets if the user doesn't: by the number of brokers.
 ConfigValues DefaultConfig(const api::ClusterSpec& spec);

@@ -159,4 +159,9 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const Json& w
   return fmt::format("{}", fmt::join(changes, ", "));
 }
 
+std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded) {
+  const int64_t replicas = k8s::FindInt(k8s::ReadJson(recorded), "defaultReplicas", 0);
+  return replicas > 0 ? std::optional(static_cast<int32_t>(replicas)) : std::nullopt;
+}
+
 }  // namespace dohle::resources

@@ -34,4 +34,8 @@ k8s::Json ControllerMadeOf(const Subject& subject, const Member& member);
 // Nothing at all if `recorded` is no record.
 std::optional<std::string> ChangesSince(std::string_view recorded, const k8s::Json& wanted);
 
+// Returns the default replication factor in `recorded`, which is the made-of annotation of a Pod. Returns
+// nothing if the annotation does not contain one.
+std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded);
+
 }  // namespace dohle::resources

@@ -11,7 +11,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from harness import packages  # noqa: E402
 from harness.broker import free_port  # noqa: E402
 from harness.cluster_state import ClusterState  # noqa: E402
-from harness.local_operator import PROGRAM, LocalOperator  # noqa: E402
+from harness.local_operator import PROGRAM, LocalOperator, ready_generation  # noqa: E402
 from harness.numbered_producer import NumberedProducer  # noqa: E402
 from harness.process import Failure, run  # noqa: E402
 
@@ -164,12 +164,6 @@ spec:
 """
 
 
-def _ready_for(cluster):
-    """The generation that it is ready for; 0 if for none."""
-    ready = next((c for c in cluster.get("status", {}).get("conditions", []) if c["type"] == "Ready"), {})
-    return ready.get("observedGeneration", 0) if ready.get("status") == "True" else 0
-
-
 def as_pods_start(folder, seconds):
     """An operator whose brokers need so long before they run, as containers do."""
     program = folder / "bin/dohle-operator"
@@ -190,7 +184,7 @@ def roll(base, start_s=0):
     program = as_pods_start(folder, start_s) if start_s else PROGRAM
     operator = LocalOperator(folder / "manifests", ROLLED.format(requests=400, width="33%", port=port), program=program)
     try:
-        before = _ready_for(operator.until("Cluster", "bench", _ready_for, 300))
+        before = ready_generation(operator.until("Cluster", "bench", ready_generation, 300))
         racks = [[rack + 3 * i for i in range(3)] for rack in range(3)]
         assignment = {p: [racks[(p + i) % 3][p // 3 ** (i + 1) % 3] for i in range(3)] for p in range(300)}
         state.create_topic("rolled", len(assignment), assignment=assignment, configs={"min.insync.replicas": 2})
@@ -205,7 +199,7 @@ def roll(base, start_s=0):
                                         "-X", "message.timeout.ms=60000")
             began = time.monotonic()
             operator.write(ROLLED.format(requests=requests, width=width, port=port))
-            before = _ready_for(operator.until("Cluster", "bench", lambda c, past=before: _ready_for(c) > past, 600))
+            before = ready_generation(operator.until("Cluster", "bench", lambda c, past=before: ready_generation(c) > past, 600))
             result[figure] = time.monotonic() - began
             try:
                 producer.end()

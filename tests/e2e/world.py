@@ -10,6 +10,7 @@ import socket
 
 from api import Api
 from harness import packages, scenario
+from harness.local_operator import ready as is_ready
 from harness.process import Child, Failure, run
 from harness.scenario import check, equal, eventually
 from kube import lab as labs
@@ -165,7 +166,7 @@ class World:
             raise Failure(f"{failure}\nstatus of {kind}/{name}: {status}") from None
 
     def ready(self, kind, name, timeout_s, namespace=NAMESPACE):
-        """The object when its condition Ready is true of its latest generation."""
+        """Returns the object once the operator has finished applying its present spec."""
         return self.until(kind, name, is_ready, "Ready", timeout_s, namespace)
 
     def gone(self, kind, name, namespace=NAMESPACE, timeout_s=deadlines.GONE):
@@ -335,12 +336,6 @@ def reachable(address):
 
 def condition(thing, kind):
     return next((c for c in thing.get("status", {}).get("conditions", []) if c["type"] == kind), None)
-
-
-def is_ready(thing):
-    found = condition(thing, "Ready")
-    return (found is not None and found["status"] == "True"
-            and thing["status"].get("observedGeneration") == thing["metadata"]["generation"])
 
 
 def pod_ready(pod):

@@ -9,7 +9,7 @@ import urllib.request
 
 from harness import packages
 from harness.broker import answers, held_port
-from harness.local_operator import node_pid
+from harness.local_operator import node_pid, ready
 from harness.process import PATIENCE, Child, Failure, run
 from harness.scenario import check, equal, eventually
 
@@ -126,11 +126,8 @@ class World:
             raise Failure(f"{kind} {name}: {error}\n{json.dumps(last, indent=1)[-3000:]}\n{self.operator.output_tail()}") from None
 
     def ready(self, kind, name, timeout_s=SOON):
-        """Ready, for what is asked of it now."""
-        def so(thing):
-            ready = condition(thing)
-            return ready.get("status") == "True" and ready.get("observedGeneration") == thing["metadata"]["generation"]
-        return self.until(kind, name, so, "Ready", timeout_s)
+        """Returns the object once the operator has finished applying its present spec."""
+        return self.until(kind, name, ready, "Ready", timeout_s)
 
     def not_ready(self, name, reason, timeout_s=SOON, kind="Topic"):
         """Returns the message."""

@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,22 +12,13 @@
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/balancing/balance_wave.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
+#include "operator/reconcile/byte_size_text.h"
 #include "operator/reconcile/cluster/cluster_objects.h"
 #include "operator/reconcile/cluster/occupancy.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
 namespace {
-
-std::string BytesText(double bytes) {
-  constexpr std::array<std::string_view, 5> kUnits = {"B", "KiB", "MiB", "GiB", "TiB"};
-  size_t unit = 0;
-  while (bytes >= 1024 && unit + 1 < kUnits.size()) {
-    bytes /= 1024;
-    ++unit;
-  }
-  return fmt::format("{:.{}f} {}", bytes, unit == 0 || bytes >= 100 ? 0 : 1, kUnits[unit]);
-}
 
 std::string FigureText(Load load, double value) {
   if (load == Load::kReplicas || load == Load::kLeaders) return fmt::format("{:.0f}", value);
@@ -363,6 +353,7 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   if (plan.moves.empty() && left == 0 && wave.under_way > 0) steps.Await(wave);
   if (go.asks) steps.AskApproval(*go.asks, planned.status.plan);
   planned.steps = steps.Take();
+  planned.remaining = CountRemainingMoves(topology, plan);
   return planned;
 }
 

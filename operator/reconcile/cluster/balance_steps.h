@@ -21,6 +21,7 @@
 #include "operator/reconcile/cluster/cluster_plan.h"
 #include "operator/reconcile/cluster/cluster_resource.h"
 #include "operator/reconcile/cluster/formation.h"
+#include "operator/reconcile/cluster/remaining_moves.h"
 #include "operator/reconcile/kafka/topology.h"
 
 namespace dohle::reconcile {
@@ -44,6 +45,7 @@ struct BalanceSteps {
   api::BalanceStatus status;  // for status.balance
   int64_t throttle = 0;       // what the operator is to set in the brokers' defaults; 0: nothing of its own
   std::set<std::string> permitted;  // of ThrottleSight::awaited_by: theirs is in place, or none is wanted
+  RemainingMoves remaining;
 };
 
 // Brokers that stay hold the replicas; those that leave hold none, once they are closed to new ones. Loads

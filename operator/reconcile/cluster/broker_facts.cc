@@ -19,7 +19,8 @@ ClusterFacts FactsOf(const Topology& topology) {
   }
   for (const PartitionPlace& partition : topology.partitions) {
     if (partition.leader == kNoNode) ++facts.offline_partitions;
-    if (partition.in_sync.size() < partition.replicas.size()) ++facts.under_replicated_partitions;
+    // As in Apache Kafka, a replica that a reassignment is still adding does not count as missing.
+    if (std::ssize(partition.in_sync) < partition.replication_factor()) ++facts.under_replicated_partitions;
     if (const auto leader = places.find(partition.leader); leader != places.end())
       ++facts.brokers[leader->second].leaders;
     for (const NodeId replica : partition.replicas) {

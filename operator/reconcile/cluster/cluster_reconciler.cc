@@ -22,6 +22,7 @@
 #include "operator/reconcile/cluster/controller_roll.h"
 #include "operator/reconcile/cluster/formation.h"
 #include "operator/reconcile/cluster/renewal_steps.h"
+#include "operator/reconcile/cluster/replication_defaults.h"
 #include "operator/reconcile/cluster/scale_steps.h"
 #include "operator/reconcile/cluster/try_pod.h"
 #include "operator/reconcile/cluster/upgrade_steps.h"
@@ -52,12 +53,13 @@ ClusterReconciler::ClusterReconciler(Parts parts)
       expected_(parts_.clock),
       versions_(parts_.ask_version),
       traffic_(parts_.ask_traffic, parts_.clock),
-      rolls_(parts_.kafka, parts_.clock) {}
+      rolls_(parts_.kafka, parts_.clock),
+      reporter_(parts_.events, parts_.clock) {}
 
 env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name) {
   const Ref cluster = parts_.clusters.Get(name);
   if (cluster == nullptr) {
-    statuses_.erase(name);
+    reporter_.Forget(name);
     step_failures_.erase(name);
     versions_.Forget(name);
     traffic_.Forget(name);
@@ -69,12 +71,13 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   // What it owns is collected by the API server; nothing of ours holds it up.
   if (cluster->meta.deleting()) co_return std::nullopt;
 
+  const env::MonotonicTime observed_at = parts_.clock.Now();
   ClusterSighting seen = co_await See(cluster);
   // What failed before is told until it succeeds: a status that changed to and fro with each attempt would
   // itself bring on the next one.
   if (!seen.steps.empty()) seen.step_failure = step_failures_[name];
   health_[name].due_steps = CountDue(seen.steps);
-  api::ClusterStatus status = StatusOf(seen, parts_.clock.WallTimeMs());
+  api::ClusterStatus status = reporter_.Report(observed_at, &seen);
   const Status written = co_await WriteStatus(cluster, status);
   if (absl::IsCancelled(written)) {
     // Another operator leads, and does and tells all of this.
@@ -85,7 +88,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   const bool catches_up = status.phase == "Updating" && status.under_replicated_partitions > 0;
   absl::Duration resync = catches_up ? UntilInSync(seen.topology) : Resync(seen.topology);
   // Nobody tells when the last copy ends, and the throttle may go.
-  if (seen.throttled) resync = std::min(resync, kClusterPoll);
+  if (seen.throttle_bytes_per_second > 0 || seen.operation) resync = std::min(resync, kClusterPoll);
   if (seen.steps.empty() || cluster->spec.paused) {
     const bool at_rest = status.phase == "Ready" || status.phase == "Paused" || status.phase == "Invalid" ||
                          status.phase == "Hibernated";
@@ -96,7 +99,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   seen.step_failure = co_await Act(cluster, &seen);
   step_failures_[name] = seen.step_failure;
   if (!seen.step_failure.ok()) {
-    status = StatusOf(seen, parts_.clock.WallTimeMs());
+    status = reporter_.Report(observed_at, &seen);
     DOHLE_CO_RETURN_IF_ERROR(co_await WriteStatus(cluster, std::move(status)));
     co_return seen.step_failure;
   }
@@ -191,7 +194,8 @@ void ClusterReconciler::Plan(const ClusterResource& cluster, const LiveObjects& 
   BalanceSteps moves = PlanMoves(cluster, *seen, RememberedLiveConfig(cluster, live));
   if (parts_.copies != nullptr) parts_.copies->Permit(ToString(cluster.meta.name), moves.permitted);
   seen->balance = std::move(moves.status);
-  seen->throttled = moves.throttle > 0;
+  seen->throttle_bytes_per_second = moves.throttle;
+  seen->moves = moves.remaining;
   std::vector<PlannedStep> settings =
       ApplyLiveConfig(cluster, live, observed, ThrottleConfigs(moves.throttle), &desired);
   const VolumeFindings volumes =
@@ -200,6 +204,11 @@ void ClusterReconciler::Plan(const ClusterResource& cluster, const LiveObjects& 
   seen->steps = PlanCluster(cluster.meta.name.name, cluster.meta.uid, desired, live);
   std::vector<PlannedStep> growth = TakeGrowth(cluster, volumes, &seen->steps);
   PlanRemounts(cluster, volumes, live, &seen->steps);
+  ApplyReplicationDefaults(
+      {cluster, live, seen->pods, topology, static_cast<int32_t>(seen->formation.members.size()),
+       parts_.copies != nullptr && !parts_.copies->Asked(ToString(cluster.meta.name)).empty(),
+       parts_.clock.WallTimeMs()},
+      &seen->steps);
   PlanRestarts(cluster, WhyNoRestartWhileScaling(seen->formation, scale), seen);
   // What is set is remembered first: the operator would take its own throttle for somebody else's, and copy
   // without any.
@@ -266,6 +275,9 @@ BalanceSteps ClusterReconciler::PlanMoves(const ClusterResource& cluster, const 
   const bool leaves = !formation.leaving.empty();
   if (formation.members.size() < 2 || (leaves ? goals->drained.empty() : !settled)) goals.reset();
   if (goals) {
+    // A broker whose volumes are being replaced comes back, so it still counts.
+    const auto staying = static_cast<int32_t>(formation.members.size() - formation.leaving.size());
+    goals->replication_factors = InternalReplicationFactors(cluster.spec, seen.topology, staying);
     BalanceTrail& trail = trails_[cluster.meta.name];
     trail.See(seen.topology, *goals, parts_.clock.Now().nanoseconds() / 1'000'000);
     goals->moved = trail.moved();
@@ -309,14 +321,7 @@ void ClusterReconciler::PlanRestarts(const ClusterResource& cluster, const std::
 
 env::Task<Status> ClusterReconciler::WriteStatus(Ref cluster, api::ClusterStatus status) {
   k8s::Json encoded = api::EncodeStatus(status);
-  const auto last = statuses_.find(cluster->meta.name);
-  const bool known = encoded == api::EncodeStatus(cluster->status);
-  if (last == statuses_.end() || last->second.phase != status.phase ||
-      TroubleOf(last->second) != TroubleOf(status)) {
-    TellTransition(*cluster, status);
-  }
-  statuses_[cluster->meta.name] = std::move(status);
-  if (known) co_return OkStatus();
+  if (encoded == api::EncodeStatus(cluster->status)) co_return OkStatus();
   k8s::Json object = k8s::NewObject(k8s::kClusters, cluster->meta.name);
   object["status"] = std::move(encoded);
   k8s::ApplyOptions options;
@@ -346,18 +351,16 @@ env::Task<Status> ClusterReconciler::Act(Ref cluster, ClusterSighting* seen) {
     const Status taken = co_await Take(cluster, seen->bootstrap, *next);
     if (HeldUp(*cluster, taken, &*next)) continue;
     if (!taken.ok()) {
-      parts_.events.Warning(k8s::kClusters, cluster->meta, kReasonStepFailed, next->shown.action,
-                            fmt::format("{}: {}", next->shown.object, Message(taken)));
+      // The Degraded condition and its event report the failure if it persists.
+      log::Info("operator", "cluster {}: {} {} failed and will be retried: {}", ToString(cluster->meta.name),
+                next->shown.action, next->shown.object, Message(taken));
       Status failure = MakeStatus(taken.code(), "{}: {}", next->shown.object, Message(taken));
       if (!OthersGoOn(*next, taken)) co_return failure;
       if (refused.ok()) refused = std::move(failure);
       next->awaited = true;  // in the next turn
       continue;
     }
-    parts_.events.Normal(k8s::kClusters, cluster->meta, next->shown.action, next->shown.action,
-                         fmt::format("{}: {}", next->shown.object, next->shown.reason));
-    log::Info("operator", "cluster {}: {} {}: {}", ToString(cluster->meta.name), next->shown.action,
-              next->shown.object, next->shown.reason);
+    reporter_.StepDone(*cluster, *next);
     steps.erase(next);
   }
   co_return refused;
@@ -366,8 +369,6 @@ env::Task<Status> ClusterReconciler::Act(Ref cluster, ClusterSighting* seen) {
 bool ClusterReconciler::HeldUp(const ClusterResource& cluster, const Status& taken, PlannedStep* step) {
   const bool refused = kafka::client::KafkaError(taken) == kafka::ErrorCode::kPolicyViolation;
   if (step->restarts == kNoNode || step->action == nullptr || !refused) return false;
-  parts_.events.Normal(k8s::kClusters, cluster.meta, "RestartHeldUp", step->shown.action,
-                       fmt::format("{}: {}", step->shown.object, Message(taken)));
   log::Info("operator", "cluster {}: {} waits: {}", ToString(cluster.meta.name), step->shown.object,
             Message(taken));
   step->awaited = true;
@@ -445,19 +446,6 @@ env::Task<Status> ClusterReconciler::Delete(Ref cluster, std::string bootstrap, 
   if (!deleted.ok() && !absl::IsNotFound(deleted)) co_return deleted;
   expected_.Expect(step.resource, step.name, Expectations::kGone);
   co_return OkStatus();
-}
-
-void ClusterReconciler::TellTransition(const ClusterResource& cluster, const api::ClusterStatus& now) {
-  const api::Condition* ready = api::FindCondition(now.conditions, "Ready");
-  const bool bad = !TroubleOf(now).empty();
-  const api::Condition* told = bad ? api::FindCondition(now.conditions, "Degraded") : ready;
-  if (told == nullptr) return;
-  if (bad) {
-    parts_.events.Warning(k8s::kClusters, cluster.meta, told->reason, now.phase, told->message);
-  } else {
-    parts_.events.Normal(k8s::kClusters, cluster.meta, told->reason, now.phase, told->message);
-  }
-  log::Info("operator", "cluster {} is {}: {}", ToString(cluster.meta.name), now.phase, told->message);
 }
 
 }  // namespace dohle::reconcile

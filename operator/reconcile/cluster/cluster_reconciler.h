@@ -24,6 +24,7 @@
 #include "operator/reconcile/cluster/live_config_plan.h"
 #include "operator/reconcile/cluster/node_states.h"
 #include "operator/reconcile/cluster/roll_lookout.h"
+#include "operator/reconcile/cluster/status_reporter.h"
 #include "operator/reconcile/cluster/voters.h"
 #include "operator/reconcile/event_sink.h"
 #include "operator/reconcile/healing/heal_watch.h"
@@ -73,7 +74,7 @@ class ClusterReconciler {
   // metrics.
   std::map<k8s::ObjectName, int64_t> DueSteps() const;
   // What was found of each Cluster last; for metrics. Gone Clusters are not in it.
-  const std::map<k8s::ObjectName, api::ClusterStatus>& statuses() const { return statuses_; }
+  const std::map<k8s::ObjectName, api::ClusterStatus>& statuses() const { return reporter_.statuses(); }
 
  private:
   using Ref = std::shared_ptr<const ClusterResource>;
@@ -102,15 +103,14 @@ class ClusterReconciler {
   // A restart whose permit is refused is left for later: true.
   bool HeldUp(const ClusterResource& cluster, const Status& taken, PlannedStep* step);
   env::Task<Status> CheckFree(std::string cluster_uid, const PlannedStep& step);
-  void TellTransition(const ClusterResource& cluster, const api::ClusterStatus& now);
 
   Parts parts_;
   Expectations expected_;
   BrokerVersions versions_;
   BrokerTraffic traffic_;
-  std::map<k8s::ObjectName, api::ClusterStatus> statuses_;
   std::map<k8s::ObjectName, Status> step_failures_;  // of the last attempt
   RollLookout rolls_;
+  StatusReporter reporter_;
   struct Health {
     HealWatch watch;
     SilentVoters silent;

@@ -7,6 +7,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "operator/api/condition.h"
+#include "operator/reconcile/cluster/fault_tolerance.h"
 #include "operator/reconcile/cluster/occupancy.h"
 #include "operator/resources/names.h"
 #include "operator/resources/subject.h"
@@ -19,6 +20,7 @@ struct Verdict {
   bool is_true = false;
   std::string_view reason;
   std::string message;
+  bool transient = false;  // Marks a problem that usually clears by itself within seconds.
 };
 
 // What nobody waits for holds nothing up, unless it says so.
@@ -76,8 +78,9 @@ bool CatchesUp(const ClusterSighting& s, int64_t now_ms) {
     if (!pod.name.empty() && now_ms - pod.began_ms < kMostMs) fresh.insert(pod.broker);
   }
   const auto follows = [&](const PartitionPlace& partition) {
-    return std::all_of(partition.replicas.begin(), partition.replicas.end(),
-                       [&](NodeId id) { return Has(partition.in_sync, id) || fresh.contains(id); });
+    return std::all_of(partition.replicas.begin(), partition.replicas.end(), [&](NodeId id) {
+      return Has(partition.in_sync, id) || Has(partition.adding, id) || fresh.contains(id);
+    });
   };
   return std::all_of(s.topology.partitions.begin(), s.topology.partitions.end(), follows);
 }
@@ -90,96 +93,150 @@ bool Stopped(const ClusterSighting& s) {
 
 Verdict WhyStopped(const ClusterSighting& s) {
   if (s.cluster->spec.hibernated)
-    return {false, kReasonHibernated, "all brokers are stopped: set spec.hibernated to false to start them"};
+    return {false, kReasonHibernated, "All brokers are stopped. Set spec.hibernated to false to start them."};
   return {false, kReasonFenced,
-          fmt::format("all brokers are stopped: remove the annotation {} to start them",
+          fmt::format("All brokers are stopped. Remove the annotation {} to start them.",
                       resources::kFenceAnnotation)};
 }
 
-// Something that the operator's own work will not mend by itself.
-Verdict Degraded(const ClusterSighting& s, bool catches_up) {
-  if (!s.cluster->faults.empty()) return {true, kReasonInvalid, api::ToString(s.cluster->faults)};
-  if (!s.step_failure.ok()) {
-    return {true, kReasonStepFailed, std::string(Message(s.step_failure))};
-  }
-  if (!s.ailments.empty()) return {true, s.ailments.front().reason, s.ailments.front().message};
-  if (const PodState* pod = FirstInTrouble(s)) return {true, pod->trouble, pod->trouble_message};
-  if (!s.roll_halted.empty()) {
-    return {true, kReasonRollHalted, fmt::format("the restart of brokers has stopped: {}", s.roll_halted)};
-  }
-  if (const PlannedStep* step = FirstBlocked(s)) {
-    return {true, step->degraded_as.empty() ? kReasonBlocked : step->degraded_as,
-            fmt::format("{}: {}", step->shown.object, step->shown.blocked_by)};
-  }
-  if (AllReady(s) && !s.pods.empty() && !Stopped(s) && !s.facts_status.ok()) {
-    return {true, kReasonUnreachable,
-            fmt::format("the brokers' Pods are ready, but none answers: {}", Message(s.facts_status))};
-  }
-  // What falls asleep as it is asked to is in no trouble.
-  const bool partitions_count = s.facts_status.ok() && !s.cluster->spec.hibernated;
-  if (partitions_count && s.facts.offline_partitions > 0) {
-    return {true, kReasonOffline, fmt::format("{} partitions have no leader", s.facts.offline_partitions)};
-  }
-  // Replicas of a broker that is restarted follow by themselves.
-  if (partitions_count && s.facts.under_replicated_partitions > 0 && !catches_up && !UnderWay(s)) {
-    return {true, kReasonUnderReplicated,
-            fmt::format("{} partitions have fewer in-sync replicas than replicas",
-                        s.facts.under_replicated_partitions)};
-  }
-  if (std::string problem = RackProblem(s.racks); !problem.empty()) {
-    return {true, kReasonRackUnknown, std::move(problem)};
-  }
-  return {false, kReasonHealthy, "nothing is known to be wrong"};
+Verdict Unreachable(const ClusterSighting& s) {
+  return {true, kReasonUnreachable,
+          fmt::format("{} are ready, but no broker answers the operator: {}", HowMany(s),
+                      Message(s.facts_status)),
+          /*transient=*/true};
 }
 
-Verdict Progressing(const ClusterSighting& s, bool catches_up) {
-  if (s.cluster->meta.deleting()) return {true, kReasonDeleting, "the Cluster is being deleted"};
-  if (!s.cluster->faults.empty()) return {false, kReasonInvalid, "the spec has to be mended first"};
-  if (s.cluster->spec.paused) return {false, kReasonPaused, "spec.paused is set: nothing is changed"};
+Verdict PartitionsOffline(const ClusterSighting& s) {
+  return {true, kReasonOffline, fmt::format("{} partitions have no leader.", s.facts.offline_partitions)};
+}
+
+// Returns true if repeating the request that ended with `failure` may well succeed.
+bool IsRetriable(const Status& failure) {
+  return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure) || absl::IsAborted(failure) ||
+         absl::IsCancelled(failure) || absl::IsNotFound(failure) || absl::IsAlreadyExists(failure);
+}
+
+// Returns everything that is wrong with the Cluster, with the most important problem first.
+std::vector<Verdict> Problems(const ClusterSighting& s, bool catches_up) {
+  std::vector<Verdict> problems;
+  if (!s.cluster->faults.empty())
+    problems.push_back({true, kReasonInvalid, api::ToString(s.cluster->faults)});
+  if (!s.step_failure.ok()) {
+    problems.push_back(
+        {true, kReasonStepFailed, std::string(Message(s.step_failure)), IsRetriable(s.step_failure)});
+  }
+  if (!s.ailments.empty()) problems.push_back({true, s.ailments.front().reason, s.ailments.front().message});
+  // A new Pod is unschedulable until its volume has been provisioned.
+  if (const PodState* pod = FirstInTrouble(s))
+    problems.push_back({true, pod->trouble, pod->trouble_message, pod->trouble == "Unschedulable"});
+  if (!s.roll_halted.empty()) {
+    problems.push_back(
+        {true, kReasonRollHalted, fmt::format("The rolling restart has halted: {}", s.roll_halted)});
+  }
+  // Many steps are blocked for as long as no broker answers, which also happens when the controller changes.
+  if (const PlannedStep* step = FirstBlocked(s)) {
+    problems.push_back({true, step->degraded_as.empty() ? kReasonBlocked : step->degraded_as,
+                        fmt::format("{}: {}", step->shown.object, step->shown.blocked_by),
+                        !s.facts_status.ok() || s.operation.has_value()});
+  }
+  if (AllReady(s) && !s.pods.empty() && !s.facts_status.ok()) problems.push_back(Unreachable(s));
+  // Partitions go offline while a cluster starts or hibernates, and that is expected.
+  const bool partitions_count =
+      s.facts_status.ok() && !s.cluster->spec.hibernated && !(s.starting && !AllReady(s));
+  if (partitions_count && s.facts.offline_partitions > 0) problems.push_back(PartitionsOffline(s));
+  if (partitions_count && s.facts.under_replicated_partitions > 0 && !catches_up && !UnderWay(s)) {
+    problems.push_back({true, kReasonUnderReplicated,
+                        fmt::format("{} partitions have replicas that are not in sync.",
+                                    s.facts.under_replicated_partitions),
+                        /*transient=*/true});
+  }
+  if (std::string problem = RackProblem(s.racks); !problem.empty())
+    problems.push_back({true, kReasonRackUnknown, std::move(problem)});
+  return problems;
+}
+
+Verdict Degraded(const ClusterSighting& s, const std::vector<Verdict>& problems) {
+  for (const Verdict& problem : problems) {
+    if (!problem.transient || !s.in_grace_period) return problem;
+  }
+  return {false, kReasonHealthy, "The operator has found no problem."};
+}
+
+Verdict Progressing(const ClusterSighting& s, const std::vector<Verdict>& problems, bool catches_up) {
+  if (s.cluster->meta.deleting()) return {true, kReasonDeleting, "The Cluster is being deleted."};
+  if (!s.cluster->faults.empty())
+    return {false, kReasonInvalid, "The operator changes nothing until the spec is corrected."};
+  if (s.cluster->spec.paused)
+    return {false, kReasonPaused, "The operator changes nothing while spec.paused is true."};
+  if (s.operation) return {true, s.operation->reason, ProgressMessage(*s.operation)};
   for (const PlannedStep& step : s.steps) {
     if (step.blocked() && (!step.awaited || step.background)) continue;
     return {true, kReasonPending,
-            fmt::format("{} steps to take; next: {}, since {}", s.steps.size(), step.shown.object,
-                        step.shown.reason)};
+            fmt::format("The next step is {} on {} ({}). See status.plan for all steps.", step.shown.action,
+                        step.shown.object, step.shown.reason)};
   }
-  if (!AllReady(s)) {
-    return {true, kReasonWaiting, HowMany(s) + " are ready"};
-  }
+  if (!AllReady(s)) return {true, kReasonWaiting, HowMany(s) + " are ready."};
   if (Stopped(s)) return WhyStopped(s);
   if (catches_up) {
     return {true, kReasonCatchingUp,
-            fmt::format("replicas of {} partitions catch up with their leaders after a restart",
+            fmt::format("The replicas of {} partitions are catching up after a restart.",
                         s.facts.under_replicated_partitions)};
   }
-  return {false, kReasonAsAsked, "everything is as asked"};
+  const auto transient = std::ranges::find(problems, true, &Verdict::transient);
+  if (transient != problems.end() && s.in_grace_period) return *transient;
+  return {false, kReasonAsAsked, "The cluster matches its spec."};
 }
 
+// Returns true if all brokers serve, and only background work such as balancing is left.
+bool Converged(const ClusterSighting& s) {
+  const bool pending = std::ranges::any_of(s.steps, [](const PlannedStep& step) { return !step.background; });
+  return s.cluster->faults.empty() && AllReady(s) && s.facts_status.ok() &&
+         (!pending || s.cluster->spec.paused);
+}
+
+// Ready means that clients can use the cluster, whatever the operator is doing to it.
 Verdict Ready(const ClusterSighting& s, const Verdict& degraded, const Verdict& progressing) {
-  if (s.cluster->meta.deleting()) return {false, kReasonDeleting, "the Cluster is being deleted"};
-  if (!s.cluster->faults.empty()) return {false, degraded.reason, degraded.message};
+  if (s.cluster->meta.deleting()) return {false, kReasonDeleting, "The Cluster is being deleted."};
   if (Stopped(s)) return WhyStopped(s);
-  if (!AllReady(s) || !s.facts_status.ok() || s.facts.offline_partitions > 0) {
-    const Verdict& cause = degraded.is_true ? degraded : progressing;
-    return {false, cause.reason, cause.message};
+  if (s.cluster->spec.hibernated && s.operation) return {false, kReasonHibernated, progressing.message};
+  // A script that waits for a new cluster expects to find all of its brokers.
+  if (s.starting && !degraded.is_true && !(Converged(s) && s.facts.offline_partitions == 0))
+    return {false, kReasonStarting, progressing.message};
+  const auto not_ready = [&](const Verdict& cause) {
+    return degraded.is_true ? Verdict{false, degraded.reason, degraded.message}
+                            : Verdict{false, cause.reason, cause.message};
+  };
+  if (ReadyPods(s) == 0) return not_ready({true, kReasonWaiting, HowMany(s) + " are ready."});
+  if (!s.facts_status.ok()) {
+    // One failed request, for example during a change of controller, does not mean that clients are affected.
+    if (!s.in_grace_period || !s.was_ready) return not_ready(Unreachable(s));
+  } else if (s.facts.offline_partitions > 0) {
+    return not_ready(PartitionsOffline(s));
   }
-  // What is asked now may differ from what runs: only then is it ready as asked.
-  const bool pending =
-      std::any_of(s.steps.begin(), s.steps.end(), [](const PlannedStep& step) { return !step.background; });
-  if (pending && !s.cluster->spec.paused) {
-    const Verdict& cause = progressing.is_true ? progressing : degraded;
-    return {false, cause.reason, cause.message};
-  }
-  return {true, kReasonReady, HowMany(s) + " serve"};
+  std::string message = HowMany(s) + " are serving.";
+  if (s.operation) message += " " + progressing.message;
+  return {true, Converged(s) ? kReasonReady : kReasonServing, std::move(message)};
+}
+
+Verdict FaultTolerant(const api::FaultToleranceStatus& status) {
+  if (status.topics.empty()) return {true, "NoTopicAtRisk", "No topic depends on a single broker."};
+  const api::TopicAtRisk& first = status.topics.front();
+  const std::string others =
+      status.topics_at_risk == 1 ? "" : fmt::format(" and {} more", status.topics_at_risk - 1);
+  return {false, "TopicsAtRisk",
+          fmt::format("The failure of one broker would make topic {}{} unavailable. {} Run at least three "
+                      "brokers and give each topic three replicas. See status.faultTolerance.",
+                      first.name, others, first.message)};
 }
 
 std::string PhaseOf(const ClusterSighting& s, const Verdict& ready, const Verdict& progressing,
-                    const Verdict& degraded, bool catches_up) {
+                    const Verdict& degraded, bool recovering) {
   if (s.cluster->meta.deleting()) return "Deleting";
   if (!s.cluster->faults.empty()) return "Invalid";
   if (s.cluster->spec.paused) return "Paused";
   if (Stopped(s) && s.cluster->spec.hibernated) return "Hibernated";
   if (degraded.is_true) return "Degraded";
-  if (ready.is_true && !catches_up) return "Ready";
+  if (ready.reason == kReasonReady && !recovering) return "Ready";
   if (progressing.is_true) return s.cluster->status.cluster_id.empty() ? "Creating" : "Updating";
   return "Pending";
 }
@@ -238,15 +295,29 @@ int64_t CountDue(const std::vector<PlannedStep>& steps) {
   });
 }
 
+bool IsStarting(const api::ClusterStatus& status) {
+  const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
+  if (ready == nullptr) return true;
+  if (ready->status == "True") return false;
+  return status.cluster_id.empty() || ready->reason == kReasonStarting ||
+         ready->reason == kReasonHibernated || ready->reason == kReasonFenced;
+}
+
+bool HasTransientProblem(const ClusterSighting& s, int64_t now_ms) {
+  if (!s.facts_status.ok() && ReadyPods(s) > 0) return true;
+  return std::ranges::any_of(Problems(s, CatchesUp(s, now_ms)), &Verdict::transient);
+}
+
 api::ClusterStatus StatusOf(const ClusterSighting& s, int64_t now_ms) {
   const bool catches_up = CatchesUp(s, now_ms);
-  const Verdict degraded = Degraded(s, catches_up);
-  const Verdict progressing = Progressing(s, catches_up);
+  const std::vector<Verdict> problems = Problems(s, catches_up);
+  const Verdict degraded = Degraded(s, problems);
+  const Verdict progressing = Progressing(s, problems, catches_up);
   const Verdict ready = Ready(s, degraded, progressing);
 
   api::ClusterStatus status;
   status.observed_generation = s.cluster->meta.generation;
-  status.phase = PhaseOf(s, ready, progressing, degraded, catches_up);
+  status.phase = PhaseOf(s, ready, progressing, degraded, catches_up || !problems.empty());
   status.conditions = s.cluster->status.conditions;
   const auto set = [&](std::string type, const Verdict& verdict) {
     api::Condition condition;
@@ -272,6 +343,9 @@ api::ClusterStatus StatusOf(const ClusterSighting& s, int64_t now_ms) {
     status.offline_partitions = s.facts.offline_partitions;
     status.under_replicated_partitions = s.facts.under_replicated_partitions;
   }
+  status.fault_tolerance =
+      s.facts_status.ok() ? FindTopicsAtRisk(s.topology) : s.cluster->status.fault_tolerance;
+  if (s.facts_status.ok()) set("FaultTolerant", FaultTolerant(status.fault_tolerance));
   status.brokers = BrokersOf(s);
   status.controllers = ControllersOf(s);
   status.listeners = s.listeners;

@@ -11,7 +11,9 @@
 #include "operator/reconcile/cluster/cluster_resource.h"
 #include "operator/reconcile/cluster/formation.h"
 #include "operator/reconcile/cluster/node_racks.h"
+#include "operator/reconcile/cluster/operation.h"
 #include "operator/reconcile/cluster/pod_state.h"
+#include "operator/reconcile/cluster/remaining_moves.h"
 #include "operator/reconcile/healing/heal_plan.h"
 #include "operator/reconcile/kafka/features.h"
 
@@ -31,8 +33,15 @@ struct ClusterSighting {
   std::string roll_halted;                 // why the roll that is under way has stopped; "" if it hasn't
   std::vector<Ailment> ailments;           // of brokers, the gravest first
   api::BalanceStatus balance;
-  bool throttled = false;  // replicas are copied at a rate that is to be taken back once they are
-  Features features;       // empty = unknown
+  RemainingMoves moves;
+  int64_t throttle_bytes_per_second = 0;  // The replication throttle that the operator has set, or 0.
+  std::optional<Operation> operation;     // The long operation that is in progress.
+  // True until a new or woken cluster has been Ready for the first time.
+  bool starting = false;
+  bool was_ready = false;  // The previous value of the Ready condition.
+  // True while a problem that usually clears by itself is too recent to be reported as Degraded.
+  bool in_grace_period = false;
+  Features features;  // empty = unknown
   api::UpgradeStatus upgrade;
   Status step_failure;  // of the step that failed, if one did
   RackFindings racks;   // of `pods`
@@ -41,6 +50,8 @@ struct ClusterSighting {
 
 // The reasons of conditions; `kubectl wait` and alerts go by them.
 inline constexpr std::string_view kReasonReady = "AllBrokersReady";
+inline constexpr std::string_view kReasonServing = "Serving";
+inline constexpr std::string_view kReasonStarting = "Starting";
 inline constexpr std::string_view kReasonPaused = "Paused";
 inline constexpr std::string_view kReasonInvalid = "InvalidSpec";
 inline constexpr std::string_view kReasonDeleting = "Deleting";
@@ -67,6 +78,16 @@ std::string_view TroubleOf(const api::ClusterStatus& status);
 // How many are neither a matter of time nor of somebody's approval.
 int64_t CountDue(const std::vector<PlannedStep>& steps);
 
+// Returns true if the Cluster that has `status` is new, or was stopped and has not been Ready since.
+bool IsStarting(const api::ClusterStatus& status);
+
+// Returns true if the Cluster has a problem that routine operations cause for a moment, such as a failed
+// request or a replica that is briefly out of sync. The caller measures how long this lasts, and sets
+// ClusterSighting::in_grace_period for the first kTransientProblemGraceMs.
+bool HasTransientProblem(const ClusterSighting& sighting, int64_t now_ms);
+inline constexpr int64_t kTransientProblemGraceMs = 10'000;
+
+// Returns the status for the wall clock time `now_ms`. docs/operator.md explains the conditions.
 api::ClusterStatus StatusOf(const ClusterSighting& sighting, int64_t now_ms);
 
 }  // namespace dohle::reconcile

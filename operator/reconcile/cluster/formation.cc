@@ -11,6 +11,7 @@
 #include "operator/reconcile/cluster/occupancy.h"
 #include "operator/reconcile/cluster/pod_state.h"
 #include "operator/reconcile/cluster/renewal_steps.h"
+#include "operator/reconcile/cluster/replication_defaults.h"
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
 
@@ -68,8 +69,8 @@ std::vector<int32_t> Surplus(const ClusterResource& cluster, const std::map<int3
 }
 
 // Why those can't go; "" if they can.
-std::string WhyTheyStay(const std::vector<int32_t>& going, const Quorum& quorum, size_t there,
-                        const Topology* topology) {
+std::string WhyTheyStay(const api::ClusterSpec& spec, const std::vector<int32_t>& going, const Quorum& quorum,
+                        size_t there, const Topology* topology) {
   if (!quorum.dynamic()) {
     const auto voter =
         std::find_if(going.begin(), going.end(), [&](int32_t id) { return quorum.IsController(id); });
@@ -81,10 +82,11 @@ std::string WhyTheyStay(const std::vector<int32_t>& going, const Quorum& quorum,
           *voter, quorum.controllers);
     }
   }
-  if (topology == nullptr) return "no broker tells which replicas there are: wait until one does";
+  if (topology == nullptr) return "no broker answers, so the operator cannot check where the replicas are";
   const size_t left = there - going.size();
   const PartitionPlace* widest = nullptr;
   for (const PartitionPlace& partition : topology->partitions) {
+    if (ReplicationFollowsBrokers(spec, topology->topics[partition.topic].name)) continue;
     const size_t replicas = partition.replicas.size() - partition.removing.size();
     if (replicas > left &&
         (widest == nullptr || replicas > widest->replicas.size() - widest->removing.size()))
@@ -92,9 +94,8 @@ std::string WhyTheyStay(const std::vector<int32_t>& going, const Quorum& quorum,
   }
   if (widest == nullptr) return "";
   return fmt::format(
-      "topic {} has {} replicas, more than the {} brokers that would be left: give it fewer, or set brokers "
-      "to "
-      "{}",
+      "topic {} has {} replicas, more than the {} brokers that would be left. Lower the topic's "
+      "replication factor, or set spec.brokers back to {}",
       topology->topics[widest->topic].name, widest->replicas.size() - widest->removing.size(), left, there);
 }
 
@@ -262,7 +263,8 @@ Formation FormationOf(const ClusterResource& cluster, const LiveObjects& live, c
     AddMissing(cluster, data, formation.quorum, topology, &members);
     formation.leaving = Surplus(cluster, members);
     if (!formation.leaving.empty())
-      formation.refusal = WhyTheyStay(formation.leaving, formation.quorum, members.size(), topology);
+      formation.refusal =
+          WhyTheyStay(cluster.spec, formation.leaving, formation.quorum, members.size(), topology);
     // What is stopping and holds nothing can go whatever the others hold. One that stops for new volumes may
     // hold something.
     if (!formation.refusal.empty()) {

@@ -56,8 +56,10 @@ void AddSizes(const client::LogDirs& dirs, const Beginnings& beginnings, Topolog
     for (const client::ReplicaSize& replica : dir.replicas) {
       broker->bytes += replica.bytes;
       log_dir.bytes += replica.bytes;
-      if (PartitionPlace* place = Find(*topology, beginnings, replica.topic, replica.partition))
-        place->bytes = std::max(place->bytes, replica.bytes);
+      PartitionPlace* place = Find(*topology, beginnings, replica.topic, replica.partition);
+      if (place == nullptr) continue;
+      place->bytes = std::max(place->bytes, replica.bytes);
+      if (Has(place->adding, dir.broker)) place->copied_bytes += replica.bytes;
     }
   }
 }

@@ -57,7 +57,10 @@ struct PartitionPlace {
   Replicas in_sync;
   Replicas adding, removing;  // of a reassignment that is under way; both empty if there is none
   int64_t bytes = 0;          // of its largest replica
+  int64_t copied_bytes = 0;   // The bytes that the replicas in `adding` have copied so far, added up.
 
+  // Returns the number of replicas without those that a reassignment is still adding.
+  int32_t replication_factor() const { return static_cast<int32_t>(replicas.size() - adding.size()); }
   bool reassigned() const { return !adding.empty() || !removing.empty(); }
 };
 

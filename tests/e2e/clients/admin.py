@@ -2,6 +2,7 @@
 """What kcat can't do: admin.py BOOTSTRAP VERB …; the answer is JSON, except of keep-producing.
 
     describe TOPIC                configuration that isn't default, by name
+    effective TOPIC KEY           the value that applies to the topic, wherever it is set
     configure TOPIC KEY VALUE     sets one
     delete TOPIC
     racks                         of the brokers, by id
@@ -22,11 +23,18 @@ def admin(bootstrap):
     return AdminClient({"bootstrap.servers": bootstrap})
 
 
-def describe(bootstrap, topic):
+def config_entries(bootstrap, topic):
     resource = ConfigResource(ResourceType.TOPIC, topic)
     client = admin(bootstrap)
-    entries = client.describe_configs([resource])[resource].result(20)
-    return {name: entry.value for name, entry in entries.items() if not entry.is_default and entry.source == 1}
+    return client.describe_configs([resource])[resource].result(20)
+
+
+def describe(bootstrap, topic):
+    return {name: entry.value for name, entry in config_entries(bootstrap, topic).items() if not entry.is_default and entry.source == 1}
+
+
+def effective(bootstrap, topic, key):
+    return config_entries(bootstrap, topic)[key].value
 
 
 def configure(bootstrap, topic, key, value):
@@ -93,7 +101,7 @@ def keep_producing(bootstrap, topic):
 
 def main():
     bootstrap, verb, *arguments = sys.argv[1:]
-    verbs = {"describe": describe, "configure": configure, "delete": delete, "racks": racks, "consume": consume}
+    verbs = {"describe": describe, "effective": effective, "configure": configure, "delete": delete, "racks": racks, "consume": consume}
     if verb == "keep-producing":
         keep_producing(bootstrap, *arguments)
     else:

@@ -1,8 +1,10 @@
 """The groups of scenarios; they run beside each other, each in its own order."""
 
 from . import autoscaling, balancing, brokers, clusters, controllers, drift, external, files, healing, metrics, operators, rolls, scaling, several, topics, upgrades, volumes
+from . import availability
 
-GROUPS = {"autoscaling": autoscaling.run, "broker-autoscaling": autoscaling.run_brokers, "lag-autoscaling": autoscaling.run_lag,
+GROUPS = {"availability": availability.run,
+          "autoscaling": autoscaling.run, "broker-autoscaling": autoscaling.run_brokers, "lag-autoscaling": autoscaling.run_lag,
           "balancing": balancing.run, "files": files.run, "topics": topics.run, "drift": drift.run,
           "brokers": brokers.run, "clusters": clusters.run, "controllers": controllers.run, "operators": operators.run, "several": several.run, "rolls": rolls.run, "scaling": scaling.run,
           "healing": healing.run,

@@ -3,6 +3,7 @@
 import json
 import signal
 
+from harness.local_operator import ready, ready_generation
 from harness.scenario import check, equal, eventually
 from scenarios.several import Producer
 from world import condition, topic
@@ -19,8 +20,7 @@ def _votes(world, voters, controllers=None, timeout_s=LONG):
     controllers = voters if controllers is None else controllers
 
     def so(cluster):
-        ready = condition(cluster)
-        if ready.get("status") != "True" or ready.get("observedGeneration") != cluster["metadata"]["generation"]:
+        if not ready(cluster):
             return False
         there = cluster["status"].get("controllers", [])
         return [c["id"] for c in there] == controllers and [c["id"] for c in there if c.get("votes")] == voters
@@ -95,8 +95,7 @@ def rolled(world):
     def done(cluster):
         pods = [p for p in world.objects("Pod") if p["metadata"]["name"] in names and "deletionTimestamp" not in p["metadata"]]
         seen.append(sum(1 for p in pods if condition(p).get("status") == "True"))
-        ready = condition(cluster)
-        return ready.get("status") == "True" and ready.get("observedGeneration", 0) > generation
+        return ready_generation(cluster) > generation
     world.until("Cluster", "main", done, "Ready with other controllers", LONG)
     after = [world.node_pid(n) for n in names]
     check(not set(before) & set(after) and None not in after, f"controllers {before}, then {after}")

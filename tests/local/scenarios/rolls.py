@@ -4,6 +4,7 @@ import re
 import types
 
 from harness.cluster_state import ClusterState
+from harness.local_operator import ready_generation
 from harness.scenario import check, equal, eventually
 from world import condition
 
@@ -56,8 +57,7 @@ def _roll(world, name, requests, **roll):
     def rolled(cluster):
         pods = [p for p in world.objects("Pod") if "deletionTimestamp" not in p["metadata"]]
         away.append(6 - sum(1 for p in pods if condition(p).get("status") == "True"))
-        ready = condition(cluster)
-        return ready.get("status") == "True" and ready.get("observedGeneration", 0) > generation
+        return ready_generation(cluster) > generation
     world.until("Cluster", "main", rolled, "Ready with the new configuration", LONG)
     after = _pids(world)
     check(not set(before) & set(after) and None not in after, f"processes {before}, then {after}")

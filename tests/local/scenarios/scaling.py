@@ -5,6 +5,7 @@ import pathlib
 import re
 
 from harness import history, packages
+from harness.local_operator import ready
 from harness.scenario import check, equal, eventually
 from world import condition, topic
 
@@ -47,9 +48,8 @@ def _scale(world, brokers, **spec):
 def _has(world, brokers, timeout_s=LONG):
     """Ready with these brokers, which a client sees and no others."""
     def so(cluster):
-        ready = condition(cluster)
         there = [b["id"] for b in cluster["status"].get("brokers", [])]
-        return ready.get("status") == "True" and ready.get("observedGeneration") == cluster["metadata"]["generation"] and there == brokers
+        return ready(cluster) and there == brokers
     world.until("Cluster", "main", so, f"Ready with brokers {brokers}", timeout_s)
     world.await_brokers(brokers)
 

@@ -5,6 +5,7 @@ import signal
 
 from harness import packages
 from harness.numbered_producer import NumberedProducer
+from harness.local_operator import ready_generation
 from harness.scenario import check, equal, eventually
 from world import condition, topic
 
@@ -65,8 +66,7 @@ def rolling_restart(world):
     def rolled(cluster):
         pods = world.objects("Pod")
         seen.append(sum(1 for p in pods if condition(p).get("status") == "True" and "deletionTimestamp" not in p["metadata"]))
-        ready = condition(cluster)
-        return ready.get("status") == "True" and ready.get("observedGeneration") == 2
+        return ready_generation(cluster) == 2
     world.until("Cluster", "main", rolled, "Ready with the new configuration", LONG)
     sent = producer.end()
     after = [world.broker_pid(broker=b) for b in range(3)]
@@ -107,7 +107,7 @@ def _in_sync(world):
 
     def so(cluster):
         status = cluster["status"]
-        return condition(cluster).get("status") == "True" and not status.get("underReplicatedPartitions") and not status.get("offlinePartitions")
+        return ready_generation(cluster) and not status.get("underReplicatedPartitions") and not status.get("offlinePartitions")
     world.until("Cluster", "main", so, "Ready, all replicas in sync", LONG)
 
 

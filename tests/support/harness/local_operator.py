@@ -18,11 +18,18 @@ from .scenario import eventually
 PROGRAM = os.environ.get("DOHLE_OPERATOR") or pathlib.Path(__file__).resolve().parents[3] / "build/bin/dohle-operator"
 
 
+def ready_generation(thing):
+    """Returns the generation of a Cluster or Topic that the operator has finished applying, or 0.
+
+    A Cluster is Ready whenever it serves. Only the reason AllBrokersReady says that it also matches its spec."""
+    found = next((c for c in thing.get("status", {}).get("conditions", []) if c["type"] == "Ready"), {})
+    finished = found.get("status") == "True" and (thing["kind"] != "Cluster" or found["reason"] == "AllBrokersReady")
+    return found.get("observedGeneration", 0) if finished else 0
+
+
 def ready(thing):
-    """The condition Ready is true, of what the resource is now."""
-    status = thing.get("status", {})
-    return any(c["type"] == "Ready" and c["status"] == "True" and c.get("observedGeneration", 0) == thing["metadata"].get("generation", 0)
-               for c in status.get("conditions", []))
+    """Returns whether the operator has finished applying the present spec of a Cluster or Topic."""
+    return ready_generation(thing) == thing["metadata"]["generation"]
 
 
 def node_pid(state, pod):

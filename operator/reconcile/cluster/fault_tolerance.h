@@ -1,0 +1,20 @@
+// Finds the topics that would not survive the failure of one broker. The function is pure.
+#pragma once
+
+#include "operator/api/cluster.h"
+#include "operator/reconcile/kafka/topology.h"
+
+namespace dohle::reconcile {
+
+// Returns the topics that the failure of one broker would take offline, or would close to producers that use
+// acks=all. A topic is at risk if one of its partitions
+//
+//   - has at most one in-sync replica,
+//   - has no more replicas than min.insync.replicas requires, or
+//   - is led by a broker without which the metadata quorum could not elect a new leader.
+//
+// All such topics are counted, and the first api::kMaxListedTopicsAtRisk by name are listed. The operator's
+// own canary topic is ignored.
+api::FaultToleranceStatus FindTopicsAtRisk(const Topology& topology);
+
+}  // namespace dohle::reconcile
