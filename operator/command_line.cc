@@ -117,6 +117,10 @@ Status TakeWords(const std::vector<std::string>& words, OperatorCommand& command
                         "[--topics A,B]");
     }
     return need(0, 0, "check --ready HOST:PORT | check --bootstrap HOST:PORT [--topics A,B]");
+  } else if (verb == "remove-finalizers") {
+    command.action = Action::kRemoveFinalizers;
+    if (!command.local_directory) return need(0, 0, "remove-finalizers [--watch-namespace NAME]");
+    return MakeStatus(StatusCode::kInvalidArgument, "remove-finalizers is for Kubernetes; omit --local");
   } else if (verb == "apply") {
     DOHLE_RETURN_IF_ERROR(need(1, 1, "apply FILE --local DIR"));
     command.action = Action::kApply;
@@ -147,6 +151,7 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
   }
   if (command.action == Action::kHelp || command.action == Action::kVersion) return command;
   DOHLE_RETURN_IF_ERROR(TakeWords(words, command));
+  if (command.action == Action::kRemoveFinalizers) return command;
   if (command.action != Action::kServe && command.action != Action::kCheck && !command.local_directory) {
     return MakeStatus(StatusCode::kInvalidArgument,
                       "this command acts on a local operator: say which with --local DIR; on Kubernetes use "
@@ -172,6 +177,7 @@ std::string_view OperatorHelpText() {
   dohle-operator delete KIND NAME --local DIR       takes one out of DIR
   dohle-operator check --ready HOST:PORT            waits until it says so on /readyz, for 30 s
   dohle-operator check --bootstrap HOST:PORT [--topics A,B]    waits until it answers and they have leaders
+  dohle-operator remove-finalizers [flags]          after uninstalling: lets Topics be deleted without an operator
 
   --local DIR             directory of manifests, watched for changes
   --data DIR              where the local state and the brokers' data are kept (default: DIR/.dohle)

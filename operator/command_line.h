@@ -12,7 +12,7 @@
 namespace dohle {
 
 struct OperatorCommand {
-  enum class Action { kServe, kGet, kDescribe, kApply, kDelete, kCheck, kHelp, kVersion };
+  enum class Action { kServe, kGet, kDescribe, kApply, kDelete, kCheck, kRemoveFinalizers, kHelp, kVersion };
   Action action = Action::kServe;
 
   // Without Kubernetes: the directory of manifests.

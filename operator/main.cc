@@ -22,6 +22,7 @@
 #include "operator/local_commands.h"
 #include "operator/local_mode.h"
 #include "operator/operator.h"
+#include "operator/reconcile/topic/topic_finalizer.h"
 #include "operator/version.h"
 
 namespace dohle {
@@ -101,6 +102,23 @@ int ServeOnKubernetes(env::PosixEnv& posix, const OperatorCommand& command) {
   env::RunAndWait(*env.executors[0], dohle.Stop());
   // The client goes after its executor: from this thread it may not before.
   posix.Stop();
+  return 0;
+}
+
+int RemoveFinalizers(env::PosixEnv& posix, const OperatorCommand& command) {
+  env::Env& env = posix.env();
+  const auto access = Access(env.file_system, command);
+  if (!access.ok()) return Fail(access.status());
+  k8s::RestClient::Options rest;
+  rest.version = kOperatorVersion;
+  auto client = k8s::RestClient::Open(*access, std::move(rest), env);
+  if (!client.ok()) return Fail(client.status());
+  posix.Start();
+  const StatusOr<int64_t> removed = env::RunAndWait(
+      *env.executors[0], reconcile::RemoveTopicFinalizers(client->get(), command.watch_namespace));
+  posix.Stop();
+  if (!removed.ok()) return Fail(removed.status());
+  log::Info("operator", "Removed the finalizer from {} Topics. No Kafka topic was deleted.", *removed);
   return 0;
 }
 
@@ -232,6 +250,7 @@ int Main(int argc, char** argv) {
   SetUpLog(*command);
   // One loop: everything of the operator is on one executor.
   env::PosixEnv posix({.event_loops = 1, .io_threads = 2});
+  if (command->action == OperatorCommand::Action::kRemoveFinalizers) return RemoveFinalizers(posix, *command);
   if (command->action != OperatorCommand::Action::kServe) {
     log::SetProgramToStderr();
     return RunCommand(posix, *command);

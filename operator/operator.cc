@@ -17,6 +17,7 @@
 #include "operator/reconcile/kafka/kafka_admin_control.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/reconcile/topic_controller.h"
+#include "operator/resources/broker_config.h"
 #include "operator/runtime/gated_client.h"
 #include "operator/runtime/leader_election.h"
 #include "operator/runtime/metrics.h"
@@ -156,10 +157,13 @@ struct Operator::Parts {
     } else if (const auto address = clusters.BrokerAddress(name)) {
       located.state = State::kReady;
       located.bootstrap = *address;
+      located.brokers = cluster->spec.brokers;
+      located.ready_brokers = cluster->status.ready_replicas;
+      located.default_replicas = resources::DefaultTopicReplicas(cluster->spec);
     } else {
       located.state = State::kNotReady;
       const api::Condition* ready = api::FindCondition(cluster->status.conditions, "Ready");
-      located.message = ready == nullptr ? "it is new" : ready->message;
+      located.message = ready == nullptr ? "" : ready->message;
     }
     return located;
   }

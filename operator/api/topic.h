@@ -1,5 +1,5 @@
-// The Topic resource: what its user asks for and what the operator answers. Plain data; described in
-// topic_fields.cc (see cluster.h).
+// The spec and the status of the Topic resource, as plain data. topic_fields.cc describes each field for the
+// CRD and the reference, including what omitting the field means.
 #pragma once
 
 #include <cstdint>
@@ -12,36 +12,44 @@
 
 namespace dohle::api {
 
-// What happens to a topic that exists already when its resource comes.
+// Selects what a Topic does when its Kafka topic already exists.
 enum class AdoptionPolicy {
-  kAdopt,   // it is taken over; fewer partitions than asked grow, configs are set
-  kRefuse,  // the resource gets a condition, the topic is left alone
+  kAdopt,   // The Topic manages the existing topic.
+  kRefuse,  // The Topic reports a condition and leaves the topic unchanged.
 };
 
-// Whether records of one key may come to lie in two partitions.
+// Selects whether the records of one key may end up in two partitions.
 enum class KeyOrder {
-  kStrict,   // never: a topic that has had records doesn't grow
-  kRelaxed,  // they may, once partitions are added
+  kStrict,   // Autoscaling never adds partitions to a topic that has received records.
+  kRelaxed,  // Autoscaling may add partitions at any time.
 };
 
-// Of partitions. At least one target is set.
+// Records how a Topic came to manage its Kafka topic.
+enum class TopicOrigin { kCreated, kAdopted };
+
+// Configures the autoscaling of partitions. At least one target is set.
 struct TopicAutoscaling {
   int32_t max_partitions = 0;
-  std::optional<std::string> target_bytes_per_second;  // a quantity; of what producers bring each partition
+  std::optional<std::string> target_bytes_per_second;  // A Kubernetes quantity for each partition.
   std::optional<int32_t> target_lag_seconds;
   KeyOrder key_order = KeyOrder::kStrict;
 };
 
+// Fields that could destroy data by falling back to a default have no default in the schema, so that the
+// operator can distinguish an omitted field from an explicit value.
 struct TopicSpec {
-  std::optional<std::string> cluster;            // name of a Cluster in the same namespace; immutable
-  std::optional<std::string> bootstrap_servers;  // or: any Kafka cluster, "host:port,host:port"; immutable
-  std::optional<std::string> topic_name;         // unset: metadata.name; immutable
-  int32_t partitions = 1;                        // only grows
-  int32_t replicas = 1;
-  StringPairs config;  // Kafka's topic properties
-  DeletionPolicy deletion_policy = DeletionPolicy::kDelete;
+  std::optional<std::string> cluster;            // The name of a Cluster in the same namespace. Immutable.
+  std::optional<std::string> bootstrap_servers;  // "host:port,host:port" of any Kafka cluster. Immutable.
+  std::optional<std::string> topic_name;         // Defaults to metadata.name. Immutable.
+  std::optional<int32_t> partitions;
+  std::optional<int32_t> replicas;
+  StringPairs config;  // Kafka's topic properties.
+  std::optional<DeletionPolicy> deletion_policy;
   AdoptionPolicy adoption_policy = AdoptionPolicy::kAdopt;
   std::optional<TopicAutoscaling> autoscaling;
+
+  // Returns the number of partitions that the topic must have at least.
+  int32_t MinPartitions() const { return partitions.value_or(1); }
 };
 
 struct TopicLag {
@@ -53,8 +61,12 @@ struct TopicLag {
 struct TopicStatus {
   int64_t observed_generation = 0;
   std::vector<Condition> conditions;
+  std::string cluster_id;  // The id of the Kafka cluster that the Topic's address last led to.
   std::string topic_name;
-  std::string topic_id;  // Kafka's form: 22 characters of base64
+  std::string topic_id;  // Empty unless this Topic manages the topic. It has 22 characters of base64.
+  std::optional<TopicOrigin> origin;              // Unset if an earlier operator version took the topic.
+  std::optional<DeletionPolicy> deletion_policy;  // The policy in effect, which outlives the spec's field.
+  StringPairs kept_config;  // Overrides that the spec omits but whose removal would shorten retention.
   int32_t partitions = 0, replicas = 0;
   int64_t bytes = 0;
   double bytes_in_per_second = 0, bytes_out_per_second = 0, records_in_per_second = 0;

@@ -6,7 +6,9 @@
 namespace dohle::api {
 namespace {
 
-// Rule and message for an optional text that never changes.
+constexpr std::array<std::string_view, 2> kTopicOrigins = {"Created", "Adopted"};
+
+// Returns a rule that forbids adding, changing or removing an optional text field.
 CelRule Immutable(std::string_view field, std::string message) {
   const std::string f(field);
   return {"has(self." + f + ") == has(oldSelf." + f + ") && (!has(self." + f + ") || self." + f +
@@ -17,16 +19,16 @@ CelRule Immutable(std::string_view field, std::string message) {
 std::span<const CelRule> SpecRules() {
   static const CelRule kRules[] = {
       {"has(self.cluster) != has(self.bootstrapServers)",
-       "set either cluster, the name of a Cluster in this namespace, or bootstrapServers, the addresses of "
-       "any Kafka cluster; not both"},
-      Immutable("cluster", "cluster can't be changed: put the old one back, or make another Topic"),
+       "set either cluster (the name of a Cluster in this namespace) or bootstrapServers (the addresses of "
+       "any Kafka cluster), but not both"},
+      Immutable("cluster", "cluster can't be changed: restore the previous value, or create another Topic"),
       Immutable("bootstrapServers",
-                "bootstrapServers can't be changed: put the old ones back, or make another Topic"),
+                "bootstrapServers can't be changed: restore the previous value, or create another Topic"),
       Immutable("topicName",
-                "topicName can't be changed, as Kafka can't rename topics: put the old one back, or make "
-                "another Topic"),
-      {"!has(self.autoscaling) || self.autoscaling.maxPartitions >= self.partitions",
-       "autoscaling.maxPartitions is less than partitions: raise it"}};
+                "topicName can't be changed, because Kafka cannot rename topics: restore the previous value, "
+                "or create another Topic"),
+      {"!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions",
+       "autoscaling.maxPartitions is less than partitions: raise maxPartitions"}};
   return kRules;
 }
 
@@ -34,15 +36,15 @@ std::span<const CelRule> TopicNameRules() {
   static const CelRule kRules[] = {
       {"self != '.' && self != '..'", "a topic can't be called . or ..: choose another topicName"},
       {"!self.startsWith('__')",
-       "topics whose names begin with __ are the brokers' own: choose another topicName"}};
+       "names that begin with __ are reserved for Kafka's internal topics: choose another topicName"}};
   return kRules;
 }
 
 std::span<const CelRule> PartitionsRules() {
-  static const CelRule kRules[] = {{"self >= oldSelf",
-                                    "partitions can't become fewer, as Kafka can't remove any: put the old "
-                                    "number back or a greater one, or "
-                                    "delete the Topic and make it again"}};
+  static const CelRule kRules[] = {
+      {"self >= oldSelf",
+       "partitions can't become fewer, because Kafka cannot remove partitions: restore the previous number, "
+       "or create a new topic"}};
   return kRules;
 }
 
@@ -55,122 +57,158 @@ std::span<const CelRule> AutoscalingRules() {
 
 void DescribeSpecAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
   v.Integer32({.name = "maxPartitions",
-               .doc = "How many partitions it may come to have.",
+               .doc = "The number of partitions at which autoscaling stops.",
                .required = true,
                .minimum = 1,
                .maximum = 10000},
               a.max_partitions);
   v.OptionalText(
       {.name = "targetBytesPerSecondPerPartition",
-       .doc = "What producers may bring each partition in a second, as a Kubernetes quantity (`10Mi`). "
-              "What they bring beyond that for a minute, or twice as much for some seconds, makes the "
-              "topic grow.",
+       .doc = "The produce rate that one partition should handle, as a Kubernetes quantity such as `10Mi`. "
+              "The operator adds partitions when the rate exceeds the target for a minute, or twice the "
+              "target for a few seconds. If omitted, the produce rate does not add partitions.",
        .max_length = 32,
        .form = &kSizeForm},
       a.target_bytes_per_second);
   v.OptionalInteger32(
       {.name = "targetLagSeconds",
-       .doc = "How many seconds a consumer group may be behind. It makes the topic grow only if that "
-              "can help: if the group has a consumer for each partition, all get on, and most are behind.",
+       .doc = "The lag in seconds that a consumer group may have. The operator adds partitions only if that "
+              "can help: the group has a consumer for each partition, all partitions make progress, and most "
+              "of them lag. If omitted, lag does not add partitions.",
        .minimum = 1,
        .maximum = 86400},
       a.target_lag_seconds);
   v.EnumChoice(
       {.name = "keyOrder",
-       .doc =
-           "What is promised to consumers that rely on the order of the records of a key. `Strict`: all of "
-           "a key are in one partition, so a topic that has had a record doesn't grow; its status says what "
-           "the load asks for. `Relaxed`: records that come after a growth may lie in another partition "
-           "than older ones of their key. Choose it for records without keys, too."},
+       .doc = "Whether the records of one key must stay in one partition. With `Strict`, autoscaling does "
+              "not add partitions once the topic has received a record, and the status shows how many the "
+              "load would need. With `Relaxed`, new records of a key may go to another partition than its "
+              "older records. Choose `Relaxed` for records without keys. If omitted, it is `Strict`."},
       KeyOrderNames(), a.key_order);
 }
 
-void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
+void DescribeAddress(FieldVisitor& v, TopicSpec& s) {
   v.OptionalText({.name = "cluster",
-                  .doc = "The Cluster in the same namespace that has the topic. It can't be changed.",
+                  .doc = "The name of the Cluster in the same namespace that holds the topic. Omit it only "
+                         "if you set `bootstrapServers`. It cannot be changed or removed.",
                   .max_length = 40,
                   .form = &kNameForm},
                  s.cluster);
-  v.OptionalText(
-      {.name = "bootstrapServers",
-       .doc = "In place of `cluster`: the addresses of any Kafka cluster, as `host:port,host:port`. "
-              "It can't be changed.",
-       .max_length = 1024,
-       .form = &kBootstrapServersForm},
-      s.bootstrap_servers);
+  v.OptionalText({.name = "bootstrapServers",
+                  .doc = "The addresses of any Kafka cluster, as `host:port,host:port`. Omit it if you set "
+                         "`cluster`. It cannot be changed or removed.",
+                  .max_length = 1024,
+                  .form = &kBootstrapServersForm},
+                 s.bootstrap_servers);
   v.OptionalText({.name = "topicName",
-                  .doc = "The topic's name, if it isn't the resource's. It can't be changed.",
+                  .doc = "The name of the topic in Kafka. If omitted, it is the name of this resource. It "
+                         "cannot be changed or removed.",
                   .max_length = 249,
                   .form = &kTopicNameForm,
                   .rules = TopicNameRules()},
                  s.topic_name);
-  v.Integer32({.name = "partitions",
-               .doc = "How many partitions. They can become more, never fewer.",
-               .minimum = 1,
-               .maximum = 10000,
-               .rules = PartitionsRules()},
-              s.partitions);
-  v.Integer32(
-      {.name = "replicas", .doc = "How many brokers hold each partition.", .minimum = 1, .maximum = 1000},
+}
+
+void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
+  DescribeAddress(v, s);
+  v.OptionalInteger32({.name = "partitions",
+                       .doc = "The number of partitions. It can be raised but not lowered. If omitted, a new "
+                              "topic gets one partition, and an existing topic keeps its partitions.",
+                       .minimum = 1,
+                       .maximum = 10000,
+                       .rules = PartitionsRules()},
+                      s.partitions);
+  v.OptionalInteger32(
+      {.name = "replicas",
+       .doc = "The number of brokers that hold each partition. If omitted, the topic gets the cluster's "
+              "default: `default.replication.factor` in the Cluster's `config`, or otherwise 3, but no more "
+              "than there are brokers. With `bootstrapServers`, the default is the brokers' "
+              "`default.replication.factor`. The topic gains replicas when that default rises, and keeps "
+              "them when the default falls or this field is removed. Only an explicit lower number removes "
+              "replicas.",
+       .minimum = 1,
+       .maximum = 1000},
       s.replicas);
   v.Pairs({.name = "config",
-           .doc = "Kafka's topic properties, as `retention.ms`; `true`, `false` and decimals stand in "
-                  "quotes. What isn't "
-                  "named has the cluster's default.",
+           .doc = "Kafka's topic properties, such as `retention.ms`. An omitted property has the brokers' "
+                  "default, unless that default would delete records sooner than the topic's present value. "
+                  "In that case the topic keeps its value, and `status.keptConfig` lists it. To shorten "
+                  "retention, set the property explicitly.",
            .max_items = 128,
            .integers_too = true},
           s.config);
-  v.EnumChoice({.name = "deletionPolicy",
-                .doc = "What becomes of the topic when the resource is deleted: `Delete` deletes it with all "
-                       "data, `Retain` leaves it as it is."},
-               DeletionPolicyNames(), s.deletion_policy);
+  v.OptionalEnumChoice(
+      {.name = "deletionPolicy",
+       .doc = "What happens to the topic when this resource is deleted. `Delete` deletes the topic with all "
+              "its records, and `Retain` keeps it. If omitted, a topic that this resource created is deleted "
+              "and an adopted topic is retained. Removing `Retain` keeps `Retain` in effect. "
+              "`status.deletionPolicy` shows the policy in effect."},
+      DeletionPolicyNames(), s.deletion_policy);
   v.EnumChoice({.name = "adoptionPolicy",
-                .doc = "What becomes of a topic that is there before its resource: `Adopt` takes it over and "
-                       "changes what differs, `Refuse` leaves it alone and says so."},
+                .doc = "What happens if the topic already exists. `Adopt` manages it from now on, and "
+                       "`Refuse` leaves it unchanged and reports `AdoptionRefused`. If omitted, it is "
+                       "`Adopt`. A topic that another Topic manages is never adopted."},
                AdoptionPolicyNames(), s.adoption_policy);
   v.OptionalObject({.name = "autoscaling",
-                    .doc = "Lets the operator add partitions, from `partitions` on, as the load asks for. It "
-                           "never takes any away.",
+                    .doc = "Lets the operator add partitions when the load needs them. The operator never "
+                           "removes partitions. If omitted, the topic keeps the partitions that it has.",
                     .rules = AutoscalingRules()},
                    s.autoscaling, DescribeSpecAutoscaling);
 }
 
 void DescribeLag(FieldVisitor& v, TopicLag& lag) {
-  v.PlainText({.name = "group", .doc = "The consumer group."}, lag.group);
-  v.Integer64({.name = "records", .doc = "Records that it has yet to read."}, lag.records);
-  v.Number({.name = "seconds", .doc = "How old the oldest of them is."}, lag.seconds);
+  v.PlainText({.name = "group", .doc = "The name of the consumer group."}, lag.group);
+  v.Integer64({.name = "records", .doc = "The number of records that the group has not read."}, lag.records);
+  v.Number({.name = "seconds", .doc = "The age of the oldest unread record in seconds."}, lag.seconds);
+}
+
+void DescribeOwnership(FieldVisitor& v, TopicStatus& s) {
+  v.PlainText({.name = "clusterId", .doc = "The id of the Kafka cluster."}, s.cluster_id);
+  v.PlainText({.name = "topicName", .doc = "The name of the topic in Kafka."}, s.topic_name);
+  v.PlainText({.name = "topicId", .doc = "The id of the topic, if this resource manages the topic."},
+              s.topic_id);
+  v.OptionalEnumChoice({.name = "origin",
+                        .doc = "Whether this resource created the topic or adopted it. It is absent if an "
+                               "earlier version of the operator did so."},
+                       kTopicOrigins, s.origin);
+  v.OptionalEnumChoice({.name = "deletionPolicy", .doc = "The deletion policy that is in effect."},
+                       DeletionPolicyNames(), s.deletion_policy);
 }
 
 void DescribeStatus(FieldVisitor& v, TopicStatus& s) {
-  v.Integer64({.name = "observedGeneration", .doc = "The generation of the spec that this is about."},
+  v.Integer64({.name = "observedGeneration", .doc = "The generation of the spec that this status describes."},
               s.observed_generation);
   DescribeConditions(v, s.conditions);
-  v.PlainText({.name = "topicName", .doc = "The topic's name."}, s.topic_name);
-  v.PlainText({.name = "topicId", .doc = "Kafka's id of the topic."}, s.topic_id);
-  v.Integer32({.name = "partitions", .doc = "Partitions that it has."}, s.partitions);
-  v.Integer32({.name = "replicas", .doc = "Replicas that its partitions have."}, s.replicas);
-  v.Integer64({.name = "bytes", .doc = "Bytes that it takes on disk, all replicas together."}, s.bytes);
-  v.Number({.name = "bytesInPerSecond", .doc = "Bytes written to it each second."}, s.bytes_in_per_second);
-  v.Number({.name = "bytesOutPerSecond", .doc = "Bytes read from it each second."}, s.bytes_out_per_second);
-  v.Number({.name = "recordsInPerSecond", .doc = "Records written to it each second."},
+  DescribeOwnership(v, s);
+  v.Pairs({.name = "keptConfig",
+           .doc = "Properties that `spec.config` omits and that the topic keeps, because the brokers' "
+                  "defaults would delete records sooner."},
+          s.kept_config);
+  v.Integer32({.name = "partitions", .doc = "The number of partitions."}, s.partitions);
+  v.Integer32({.name = "replicas", .doc = "The number of replicas that every partition has at least."},
+              s.replicas);
+  v.Integer64({.name = "bytes", .doc = "The size of all replicas on disk, in bytes."}, s.bytes);
+  v.Number({.name = "bytesInPerSecond", .doc = "The bytes per second that producers write."},
+           s.bytes_in_per_second);
+  v.Number({.name = "bytesOutPerSecond", .doc = "The bytes per second that consumers read."},
+           s.bytes_out_per_second);
+  v.Number({.name = "recordsInPerSecond", .doc = "The records per second that producers write."},
            s.records_in_per_second);
-  TopicLag lag = s.largest_lag.value_or(TopicLag{});
-  bool present = s.largest_lag.has_value();
-  v.Object({.name = "largestLag", .doc = "The consumer group that is furthest behind."}, present,
-           [&](FieldVisitor& w) { DescribeLag(w, lag); });
-  if (present) s.largest_lag = std::move(lag);
+  v.OptionalObject({.name = "largestLag", .doc = "The consumer group that is furthest behind."},
+                   s.largest_lag, DescribeLag);
   DescribeAutoscaling(v, s.autoscaling);
 }
 
 }  // namespace
 
 void Describe(FieldVisitor& visitor, TopicSpec& spec) {
-  visitor.Group({.name = "spec", .doc = "What is asked for.", .required = true, .rules = SpecRules()},
-                [&](FieldVisitor& v) { DescribeSpec(v, spec); });
+  visitor.Group(
+      {.name = "spec", .doc = "The desired state of the topic.", .required = true, .rules = SpecRules()},
+      [&](FieldVisitor& v) { DescribeSpec(v, spec); });
 }
 
 void Describe(FieldVisitor& visitor, TopicStatus& status) {
-  visitor.Group({.name = "status", .doc = "What is there. Written by the operator."},
+  visitor.Group({.name = "status", .doc = "The observed state of the topic. The operator writes it."},
                 [&](FieldVisitor& v) { DescribeStatus(v, status); });
 }
 

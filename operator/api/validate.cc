@@ -130,9 +130,9 @@ void ValidateAutoscaling(const ClusterAutoscaling& autoscaling, Faults& faults) 
 
 void ValidateAutoscaling(const TopicSpec& spec, Faults& faults) {
   const TopicAutoscaling& autoscaling = *spec.autoscaling;
-  if (autoscaling.max_partitions < spec.partitions) {
+  if (autoscaling.max_partitions < spec.MinPartitions()) {
     faults.Tell("spec.autoscaling.maxPartitions",
-                fmt::format("must be at least spec.partitions, {}", spec.partitions));
+                fmt::format("must be at least spec.partitions, {}", spec.MinPartitions()));
   }
   if (!autoscaling.target_bytes_per_second && !autoscaling.target_lag_seconds) {
     faults.Tell("spec.autoscaling", "must have targetBytesPerSecondPerPartition or targetLagSeconds");

@@ -25,6 +25,7 @@ TopicController::TopicController(Parts parts)
       topics_(parts_.client, parts_.env.random, {k8s::kTopics, parts_.ns, {}}, &ReadTopicResource) {
   topics_.SetIndex(&KafkaKey);
   topics_.AddHandler([this](const auto& before, const auto& after) {
+    owners_.Update(before, after);
     if (after != nullptr) Wake(KafkaKey(*after));
     if (before != nullptr && (after == nullptr || KafkaKey(*before) != KafkaKey(*after))) {
       Wake(KafkaKey(*before));
@@ -50,7 +51,7 @@ TopicController::Group& TopicController::GroupOf(const std::string& key) {
     TopicReconcilerOptions options;
     options.may_act = parts_.may_act;
     group->reconciler = std::make_unique<TopicReconciler>(parts_.env, parts_.executor, parts_.client,
-                                                          parts_.events, std::move(options));
+                                                          parts_.events, owners_, std::move(options));
   }
   return *group;
 }

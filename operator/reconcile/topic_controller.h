@@ -78,6 +78,7 @@ class TopicController {
 
   Parts parts_;
   runtime::Informer<TopicResource> topics_;
+  TopicOwners owners_;  // Shared by all groups, because several groups can lead to the same Kafka cluster.
   std::map<std::string, std::unique_ptr<Group>> groups_;
   bool acting_ = false;
   bool stopped_ = false;

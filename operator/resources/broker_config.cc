@@ -6,6 +6,7 @@
 #include <map>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "operator/resources/names.h"
 
 namespace dohle::resources {
@@ -108,6 +109,15 @@ std::string QuorumBootstrap(const Subject& subject) {
 int32_t DefaultReplicasFor(int32_t brokers) { return std::min(brokers, kWantedReplicas); }
 int32_t DefaultMinInSyncReplicasFor(int32_t brokers) { return brokers >= kWantedReplicas ? 2 : 1; }
 int32_t DefaultReplicas(const api::ClusterSpec& spec) { return DefaultReplicasFor(spec.brokers); }
+
+int32_t DefaultTopicReplicas(const api::ClusterSpec& spec) {
+  for (const auto& [key, value] : spec.config) {
+    int32_t replicas = 0;
+    if (key == "default.replication.factor" && absl::SimpleAtoi(value, &replicas) && replicas > 0)
+      return std::min(replicas, spec.brokers);
+  }
+  return DefaultReplicas(spec);
+}
 
 ConfigValues DefaultConfig(const api::ClusterSpec& spec) {
   const std::string replicas = fmt::format("{}", DefaultReplicas(spec));

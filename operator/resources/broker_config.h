@@ -24,6 +24,9 @@ int32_t DefaultReplicasFor(int32_t brokers);
 int32_t DefaultMinInSyncReplicasFor(int32_t brokers);
 // Returns DefaultReplicasFor(spec.brokers).
 int32_t DefaultReplicas(const api::ClusterSpec& spec);
+// Returns the replication factor of a Topic that omits `replicas`: default.replication.factor in spec.config,
+// or otherwise DefaultReplicas(). The result never exceeds the number of brokers.
+int32_t DefaultTopicReplicas(const api::ClusterSpec& spec);
 // What the operator sets if the user doesn't: by the number of brokers.
 ConfigValues DefaultConfig(const api::ClusterSpec& spec);
 

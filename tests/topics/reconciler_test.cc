@@ -60,11 +60,11 @@ TEST_F(ReconcilerTest, ATopicComesGrowsChangesAndGoes) {
   EXPECT_TRUE(world_.Topics()->empty());
   EXPECT_EQ(
       world_.events.Text(),
-      "default/orders TopicCreated: Topic orders is created with 2 partitions.\n"
-      "default/orders ConfigChanged: The configuration of topic orders is changed: cleanup.policy=compact, "
-      "retention.ms=2000.\n"
-      "default/orders PartitionsGrown: Topic orders grows from 2 to 4 partitions.\n"
-      "default/orders TopicDeleted: Topic orders is deleted.\n");
+      "default/orders TopicCreated: Created topic orders with 2 partitions.\n"
+      "default/orders ConfigChanged: Changed the configuration of topic orders: set cleanup.policy=compact, "
+      "set retention.ms=2000.\n"
+      "default/orders PartitionsGrown: Grew topic orders from 2 to 4 partitions.\n"
+      "default/orders TopicDeleted: Deleted topic orders.\n");
 }
 
 TEST_F(ReconcilerTest, WhatChangesNothingWritesNothing) {
@@ -200,6 +200,28 @@ TEST_F(ReconcilerTest, ADeletionWhileNoOperatorRunsIsDoneByTheNext) {
   world_.kafka.state = reconcile::KafkaCluster::State::kReady;
   ASSERT_TRUE(GoneSoon("orders"));
   EXPECT_TRUE(world_.Topics()->empty()) << world_.events.Text();
+}
+
+TEST_F(ReconcilerTest, UninstallingReleasesAllTopicsAndDeletesNoData) {
+  world_.StartOperator();
+  for (const char* name : {"live", "stuck"}) {
+    world_.Apply(name, 1);
+    ASSERT_TRUE(ReadySoon(name));
+  }
+  world_.StopOperator();
+  world_.Remove("stuck");
+  world_.SetFaults(50);
+  const StatusOr<int64_t> removed = world_.Do(reconcile::RemoveTopicFinalizers(world_.api.get(), ""));
+  ASSERT_TRUE(removed.ok()) << removed.status();
+  world_.SetFaults(0);
+  EXPECT_TRUE(GoneSoon("stuck"));
+  EXPECT_TRUE(world_.Find("live")->meta.finalizers.empty());
+  EXPECT_EQ(world_.Topics()->size(), 2u);
+
+  world_.StartOperator();
+  EXPECT_TRUE(
+      world_.RunUntil([&] { return !world_.Find("live")->meta.finalizers.empty(); }, absl::Seconds(5)))
+      << "a reinstalled operator adds the finalizer again";
 }
 
 // Neither Kafka nor the API server could be reached: what was to be said of it isn't so any more.

@@ -112,8 +112,8 @@ bool TopicsWorld::Ready(const std::string& name) {
 
 void TopicsWorld::StartOperator() {
   loop_ = std::make_shared<Loop>();
-  loop_->topics = std::make_unique<reconcile::TopicReconciler>(operator_node_.env(), executor(), *api, events,
-                                                               reconcile::TopicReconcilerOptions());
+  loop_->topics = std::make_unique<reconcile::TopicReconciler>(
+      operator_node_.env(), executor(), *api, events, loop_->owners, reconcile::TopicReconcilerOptions());
   past_.clear();
   env::Spawn(executor(), RunTurns(this, loop_));
 }
@@ -131,6 +131,7 @@ env::Task<void> TopicsWorld::RunTurns(TopicsWorld* world, std::shared_ptr<Loop> 
     inputs.cluster = world->kafka;
     inputs.topics = co_await ListTopics(world);
     if (loop->stopped) break;
+    for (const reconcile::TopicRef& topic : inputs.topics) loop->owners.Update(nullptr, topic);
     const absl::Duration again = co_await loop->topics->RunOnce(std::move(inputs));
     ++world->turns;
     // In place of being told of changes.

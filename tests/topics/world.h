@@ -69,6 +69,7 @@ class TopicsWorld {
 
  private:
   struct Loop {
+    reconcile::TopicOwners owners;
     std::unique_ptr<reconcile::TopicReconciler> topics;
     bool stopped = false;
     bool ended = false;

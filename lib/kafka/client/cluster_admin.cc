@@ -190,6 +190,28 @@ env::Task<StatusOr<std::map<std::string, std::string>>> ClusterAdmin::DescribeBr
   co_return values;
 }
 
+env::Task<StatusOr<std::map<std::string, std::string>>> ClusterAdmin::DescribeBrokerValues(
+    NodeId broker, std::vector<std::string> keys) {
+  DescribeConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = static_cast<int8_t>(ConfigChange::Kind::kBroker);
+  resource.resource_name = Text(std::to_string(broker.value()));
+  resource.configuration_keys.emplace();
+  for (const std::string& key : keys) resource.configuration_keys->emplace_back(Text(key));
+  auto answer = co_await client_.Call<DescribeConfigsResponse>(Route::Broker(broker), std::move(request),
+                                                               DescribeConfigsRequest::kVersions);
+  if (!answer.ok()) co_return answer.status();
+  std::map<std::string, std::string> values;
+  for (const auto& result : answer->message.results) {
+    const Status status = StatusFromKafka(result.error_code, View(result.error_message));
+    if (!status.ok()) co_return status;
+    for (const auto& config : result.configs) {
+      if (config.value) values[std::string(config.name.view())] = std::string(View(config.value));
+    }
+  }
+  co_return values;
+}
+
 env::Task<Status> ClusterAdmin::AlterReassignments(std::vector<Reassignment> reassignments) {
   Status first;
   for (const Slice slice : CutByCount(reassignments.size())) {

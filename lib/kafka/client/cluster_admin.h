@@ -97,6 +97,10 @@ class ClusterAdmin {
 
   // What was set dynamically for all brokers, by key; without what is secret.
   env::Task<StatusOr<std::map<std::string, std::string>>> DescribeBrokerDefaults();
+  // Returns the values of `keys` that are in effect on `broker`, wherever they are set. Keys without a value
+  // are omitted. The request goes to that broker, so its advertised address must be reachable.
+  env::Task<StatusOr<std::map<std::string, std::string>>> DescribeBrokerValues(NodeId broker,
+                                                                               std::vector<std::string> keys);
 
   // The first refusal; the others may have been done. To cancel what isn't under way is no failure.
   env::Task<Status> AlterReassignments(std::vector<Reassignment> reassignments);

@@ -58,7 +58,8 @@ void PartitionScaler::FindScaled(const TopicController& topics) {
   scaled_.clear();
   for (const auto& [key, group] : topics.groups()) {
     for (const auto& [name, topic] : topics.topics().Under(key)) {
-      if (topic->spec.autoscaling && !topic->meta.deleting() && topic->faults.empty())
+      const bool manages_topic = !topic->status.topic_id.empty();
+      if (topic->spec.autoscaling && manages_topic && !topic->meta.deleting() && topic->faults.empty())
         scaled_[key].push_back(topic);
     }
   }

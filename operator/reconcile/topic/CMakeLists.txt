@@ -1,6 +1,7 @@
 # Topics over Kafka's protocol, and how far groups lag behind.
 dohle_library(reconcile_topic
   SRCS broker_bytes.cc consumer_lag.cc lag_collector.cc offset_history.cc topic_actions.cc topic_plan.cc
+       topic_brokers.cc topic_config.cc topic_finalizer.cc topic_owners.cc
        topic_reconciler.cc topic_replication.cc topic_resource.cc topic_scaling.cc topic_status.cc topic_throttle.cc
        topic_writes.cc
        growth_fallback.cc growth_plan.cc partition_growth.cc
@@ -8,8 +9,8 @@ dohle_library(reconcile_topic
 
 dohle_test(reconcile_topic_test
   SRCS ../look_interval_test.cc broker_bytes_test.cc consumer_lag_test.cc topic_plan_test.cc topic_replication_test.cc
-       topic_throttle_test.cc
        growth_plan_test.cc
+       topic_config_test.cc topic_owners_test.cc topic_throttle_test.cc
   DEPS reconcile_topic)
 target_compile_definitions(reconcile_topic_test PRIVATE DOHLE_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
 

@@ -118,7 +118,7 @@ env::Task<void> TopicReconciler::Alter(Turn* turn) {
 
 env::Task<void> TopicReconciler::Reassign(Turn* turn) {
   std::vector<Item*> items;
-  StringMap<int32_t> wanted;
+  StringMap<ReplicaTarget> wanted;
   for (Item& item : turn->items) {
     if (!item.failure.ok() || !item.decision.replicas) continue;
     items.push_back(&item);

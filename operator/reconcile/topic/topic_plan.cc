@@ -3,38 +3,40 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
-#include <cmath>
-#include <tuple>
 #include <utility>
 
-#include "absl/container/flat_hash_map.h"
-#include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
+#include "absl/strings/str_join.h"
 #include "lib/kafka/client/kafka_status.h"
 
 namespace dohle::reconcile {
 namespace {
 
-using kafka::client::TopicConfigs;
+using api::DeletionPolicy;
 namespace reason = topic_reason;
 
 constexpr absl::Duration kReplicationPoll = absl::Seconds(1);
+constexpr absl::Duration kConflictPoll = absl::Seconds(2);
+constexpr const char* kProgressingCondition = "Progressing";
+constexpr const char* kMatchesSpec = "The topic matches its spec.";
 
-// Set by those who move replicas, not by who describes the topic.
-constexpr std::array<std::string_view, 2> kForeignKeys = {"follower.replication.throttled.replicas",
-                                                          "leader.replication.throttled.replicas"};
-
+// Sets the Ready condition. The Progressing condition exists only while replicas are being changed.
 void SetReady(TopicDecision& decision, const TopicInput& input, const TopicWorld& world, bool ready,
               std::string_view why, std::string message) {
   decision.status.topic_name = input.resource->KafkaName();
+  std::vector<api::Condition>& conditions = decision.status.conditions;
   api::Condition condition;
   condition.type = "Ready";
   condition.status = ready ? "True" : "False";
   condition.reason = std::string(why);
   condition.message = std::move(message);
   condition.observed_generation = input.resource->meta.generation;
-  api::SetCondition(decision.status.conditions, std::move(condition), world.now_ms);
+  api::SetCondition(conditions, condition, world.now_ms);
+  if (why == reason::kReplicasChanging) {
+    condition.type = kProgressingCondition;
+    api::SetCondition(conditions, std::move(condition), world.now_ms);
+  } else {
+    std::erase_if(conditions, [](const api::Condition& c) { return c.type == kProgressingCondition; });
+  }
 }
 
 std::string_view ReadyReason(const api::TopicStatus& status) {
@@ -45,14 +47,17 @@ bool IsReady(const api::TopicStatus& status) {
   const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
   return ready != nullptr && ready->status == "True";
 }
-// It was as asked for, and nothing else has been asked for since: what differs now is somebody else's doing.
+bool IsChangingReplicas(const api::TopicStatus& status) {
+  return ReadyReason(status) == reason::kReplicasChanging || ReadyReason(status) == reason::kReplicasBlocked;
+}
+// Returns true if the current spec has been applied, so that any difference is a change made in Kafka.
 bool WasSettled(const TopicInput& input) {
   return IsReady(*input.status) && input.status->observed_generation == input.resource->meta.generation;
 }
 
+// Sets Ready to False, and emits a warning if the reason is new.
 void Refuse(TopicDecision& decision, const TopicInput& input, const TopicWorld& world, std::string_view why,
             std::string message) {
-  // Told once: when it becomes so, not each time it is seen to be so.
   if (ReadyReason(*input.status) != why) decision.events.push_back({true, std::string(why), message});
   SetReady(decision, input, world, false, why, std::move(message));
 }
@@ -60,11 +65,29 @@ void Refuse(TopicDecision& decision, const TopicInput& input, const TopicWorld& 
 void DropFinalizer(TopicDecision& decision, const TopicInput& input) {
   if (input.finalizer) decision.finalizer = TopicDecision::Finalizer::kRemove;
 }
-void WantFinalizer(TopicDecision& decision, const TopicInput& input) {
-  const bool wanted = input.resource->spec.deletion_policy == api::DeletionPolicy::kDelete &&
-                      (input.topic == nullptr || !input.topic->internal);
+
+// Only a Topic that would delete its topic has the finalizer.
+void UpdateFinalizer(TopicDecision& decision, const TopicInput& input, DeletionPolicy policy) {
+  const bool wanted = policy == DeletionPolicy::kDelete && (input.topic == nullptr || !input.topic->internal);
   if (wanted && !input.finalizer) decision.finalizer = TopicDecision::Finalizer::kAdd;
   if (!wanted) DropFinalizer(decision, input);
+}
+
+// Stores the policy in the status, so that Retain stays in effect if the spec's field is removed later.
+void RecordDeletionPolicy(const api::TopicSpec& spec, api::TopicStatus& status) {
+  if (spec.deletion_policy || !status.topic_id.empty()) {
+    status.deletion_policy = EffectiveDeletionPolicy(spec, status);
+  } else if (status.deletion_policy == DeletionPolicy::kDelete) {
+    status.deletion_policy.reset();
+  }
+}
+
+// Returns the policy that applies to a topic that this Topic creates.
+DeletionPolicy PolicyAsCreator(const TopicInput& input) {
+  api::TopicStatus status;
+  status.deletion_policy = input.status->deletion_policy;
+  status.origin = api::TopicOrigin::kCreated;
+  return EffectiveDeletionPolicy(input.resource->spec, status);
 }
 
 void Measure(TopicDecision& decision, const TopicInput& input) {
@@ -76,160 +99,179 @@ void Measure(TopicDecision& decision, const TopicInput& input) {
   decision.status.largest_lag = input.measures->largest_lag;
 }
 
-void Release(TopicDecision& decision, const TopicInput& input, std::string_view why, std::string note) {
+// Lets a deleted Topic go without deleting its topic, and explains why in a warning.
+void LeaveTopic(TopicDecision& decision, const TopicInput& input, std::string_view event, std::string why) {
   DropFinalizer(decision, input);
-  decision.events.push_back({true, std::string(why), std::move(note)});
+  decision.events.push_back({true, std::string(event),
+                             fmt::format("Did not delete topic {}: {}", input.resource->KafkaName(), why)});
 }
 
 void DecideDeletion(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
-  const TopicResource& resource = *input.resource;
-  const std::string& name = resource.KafkaName();
   if (!input.finalizer) return;
   using State = KafkaCluster::State;
-  if (resource.spec.deletion_policy == api::DeletionPolicy::kRetain) {
+  const DeletionPolicy policy = input.creation_unclear && input.status->topic_id.empty()
+                                    ? PolicyAsCreator(input)
+                                    : EffectiveDeletionPolicy(input.resource->spec, *input.status);
+  const bool cluster_gone =
+      world.cluster.state == State::kNotFound || world.cluster.state == State::kDeleting;
+  const int64_t seen_for_ms = world.now_ms - input.deletion_seen_ms;
+  if (policy == DeletionPolicy::kRetain || cluster_gone) {
     DropFinalizer(decision, input);
-  } else if (world.cluster.state == State::kNotFound || world.cluster.state == State::kDeleting) {
-    DropFinalizer(decision, input);  // its data goes or stays with the cluster
-  } else if (input.rival != nullptr) {
-    Release(decision, input, "TopicHandedOver",
-            fmt::format("Topic {} stays: {} describes it, too.", name, ToString(input.rival->meta.name)));
   } else if (world.cluster.state == State::kNotReady) {
-    Fail(decision, input, world, MakeStatus(StatusCode::kUnavailable, "{} isn't ready", world.cluster.name));
+    Fail(decision, input, world, MakeStatus(StatusCode::kUnavailable, "{} is not ready", world.cluster.name));
   } else if (!world.reached.ok()) {
     Fail(decision, input, world, world.reached);
-  } else if (input.topic == nullptr) {
-    DropFinalizer(decision, input);
-    decision.events.push_back({false, "TopicDeleted", fmt::format("Topic {} is deleted.", name)});
-  } else if (input.topic->internal) {
-    Release(decision, input, "TopicLeftBehind", fmt::format("Topic {} is Kafka's own: it stays.", name));
-  } else if (!input.status->topic_id.empty() && input.status->topic_id != ToString(input.topic->id)) {
-    Release(decision, input, "TopicLeftBehind",
-            fmt::format("Topic {} is another one than was described here: it stays.", name));
-  } else if (const int64_t seen_for_ms = world.now_ms - input.deletion_seen_ms;
-             !world.cluster.foreign && seen_for_ms >= 0 && seen_for_ms < kClusterMayFollowMs) {
+  } else if (const auto& owner = input.ownership.other_owner) {
+    LeaveTopic(decision, input, "TopicLeftBehind", fmt::format("the Topic {} manages it.", ToString(*owner)));
+  } else if (const auto& successor = input.ownership.successor; successor && input.topic != nullptr) {
+    LeaveTopic(decision, input, "TopicHandedOver",
+               fmt::format("the Topic {} also refers to it.", ToString(*successor)));
+  } else if (input.topic != nullptr && input.topic->internal) {
+    LeaveTopic(decision, input, "TopicLeftBehind", "it is one of Kafka's internal topics.");
+  } else if (input.topic != nullptr && !input.status->topic_id.empty() &&
+             input.status->topic_id != ToString(input.topic->id)) {
+    LeaveTopic(decision, input, "TopicLeftBehind", "it is not the topic that this Topic managed.");
+  } else if (input.topic != nullptr && !world.cluster.foreign && seen_for_ms >= 0 &&
+             seen_for_ms < kClusterMayFollowMs) {
     decision.again = absl::Milliseconds(kClusterMayFollowMs - seen_for_ms);
   } else {
-    // Whoever put the finalizer there had decided that the topic is this one's.
-    decision.remove = input.topic->id;
+    if (input.topic != nullptr) decision.remove = input.topic->id;
     DropFinalizer(decision, input);
-    decision.events.push_back({false, "TopicDeleted", fmt::format("Topic {} is deleted.", name)});
+    decision.events.push_back(
+        {false, "TopicDeleted", fmt::format("Deleted topic {}.", input.resource->KafkaName())});
   }
 }
 
+void DecideConflict(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
+  // An earlier operator version may have let this Topic manage the topic too. Clearing the id ends that.
+  decision.status = {};
+  decision.status.conditions = input.status->conditions;
+  decision.status.deletion_policy = input.status->deletion_policy;
+  decision.status.observed_generation = input.resource->meta.generation;
+  decision.status.cluster_id = world.cluster_id;
+  decision.again = kConflictPoll;
+  DropFinalizer(decision, input);
+  Refuse(decision, input, world, reason::kResourceConflict,
+         fmt::format("The Topic {} already manages topic {} in this Kafka cluster, so this Topic has no "
+                     "effect. Delete this Topic, or create it again with another spec.topicName.",
+                     ToString(*input.ownership.other_owner), input.resource->KafkaName()));
+}
+
 void DecideCreation(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
-  const TopicResource& resource = *input.resource;
-  const bool had_one = !input.status->topic_id.empty();
-  const std::string_view was = ReadyReason(*input.status);
-  // After a refusal, too: to and fro between the two reasons would be a write at each attempt.
-  const bool announced = was == reason::kCreating || was == reason::kKafkaError;
-  decision.status.observed_generation = resource.meta.generation;
-  if (resource.spec.adoption_policy == api::AdoptionPolicy::kRefuse && !had_one && !announced) {
-    // Stored first: who finds the topic later knows by it that it isn't somebody else's.
+  const api::TopicSpec& spec = input.resource->spec;
+  const api::TopicStatus& status = *input.status;
+  const bool had_one = !status.topic_id.empty();
+  decision.status.observed_generation = input.resource->meta.generation;
+  // A topic that is created again gets the values of its predecessor for the fields that the spec omits.
+  int32_t replicas = spec.replicas.value_or(std::max(world.default_replicas, status.replicas));
+  if (world.brokers_arriving && world.brokers < replicas && replicas <= world.cluster.brokers) {
+    SetReady(decision, input, world, false, reason::kWaitingForBrokers,
+             fmt::format("The topic will be created when {} brokers are available.", replicas));
+    decision.again = kReplicationPoll;
+    return;
+  }
+  if (!spec.replicas) replicas = std::min(replicas, world.brokers);
+  // KafkaError counts as announced, because alternating between two reasons would write at every attempt.
+  const bool announced =
+      ReadyReason(status) == reason::kCreating || ReadyReason(status) == reason::kKafkaError;
+  if (spec.adoption_policy == api::AdoptionPolicy::kRefuse && !had_one && !announced) {
+    // This status lets a restarted operator accept the topic instead of refusing to adopt it.
     SetReady(decision, input, world, false, reason::kCreating, "The topic is about to be created.");
     decision.again = absl::ZeroDuration();
     return;
   }
-  WantFinalizer(decision, input);
+  UpdateFinalizer(decision, input, PolicyAsCreator(input));
   kafka::client::NewTopic& topic = decision.create.emplace();
-  topic.name = resource.KafkaName();
-  topic.partitions = resource.spec.partitions;
-  topic.replication_factor = static_cast<int16_t>(resource.spec.replicas);
-  topic.configs = resource.spec.config;
+  topic.name = input.resource->KafkaName();
+  topic.partitions = spec.partitions.value_or(std::max(status.partitions, 1));
+  topic.replication_factor =
+      static_cast<int16_t>(replicas > 0 ? replicas : -1);  // -1 is the brokers' default.
+  topic.configs = spec.config;
+  const kafka::client::TopicConfigs kept(status.kept_config.begin(), status.kept_config.end());
+  for (auto& pair : PlanTopicConfig(spec.config, kept, {}).kept) topic.configs.push_back(std::move(pair));
   if (had_one) {
     decision.events.push_back(
         {true, "TopicRecreated",
-         fmt::format("Topic {} was deleted by somebody else and is created again, empty.", topic.name)});
+         fmt::format("Topic {} was deleted outside the operator. Created it again, empty.", topic.name)});
   } else {
     decision.events.push_back(
         {false, "TopicCreated",
-         fmt::format("Topic {} is created with {} partitions.", topic.name, topic.partitions)});
+         fmt::format("Created topic {} with {}.", topic.name, CountOf(topic.partitions, "partition"))});
   }
 }
 
-// False: it isn't this resource's.
+// Starts to manage an existing topic. Returns false if the adoption policy forbids that.
 bool TakeOver(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
   const TopicResource& resource = *input.resource;
-  const std::string id = ToString(input.topic->id);
-  if (input.status->topic_id == id) return true;
+  if (input.status->topic_id == ToString(input.topic->id)) return true;
   const std::string& name = resource.KafkaName();
   const bool had_one = !input.status->topic_id.empty();
-  const bool ours = !had_one && (input.creation_unclear || ReadyReason(*input.status) == reason::kCreating);
-  if (!ours && resource.spec.adoption_policy == api::AdoptionPolicy::kRefuse) {
+  const bool created = !had_one && input.creation_unclear;
+  const bool announced = !had_one && ReadyReason(*input.status) == reason::kCreating;
+  if (!created && !announced && resource.spec.adoption_policy == api::AdoptionPolicy::kRefuse) {
     DropFinalizer(decision, input);
-    Refuse(decision, input, world, reason::kAdoptionRefused,
-           fmt::format(
-               "Topic {} exists and wasn't created for this Topic. Set spec.adoptionPolicy to Adopt to take "
-               "it over, or give another spec.topicName.",
-               name));
+    decision.release_claim = true;
+    Refuse(
+        decision, input, world, reason::kAdoptionRefused,
+        fmt::format("Topic {} already exists, and spec.adoptionPolicy is Refuse. Set it to Adopt to manage "
+                    "the existing topic, or use another spec.topicName.",
+                    name));
     return false;
   }
-  if (ours) {
-    decision.events.push_back({false, "TopicCreated", fmt::format("Topic {} is created.", name)});
+  // An announcement does not prove who created the topic. In doubt it counts as adopted, which retains it.
+  decision.status.origin = created ? api::TopicOrigin::kCreated : api::TopicOrigin::kAdopted;
+  if (created) {
+    decision.events.push_back({false, "TopicCreated", fmt::format("Created topic {}.", name)});
   } else if (had_one) {
     decision.events.push_back(
         {true, "TopicReplaced",
-         fmt::format(
-             "Topic {} was deleted and created again by somebody else: it is empty or has other data.",
-             name)});
+         fmt::format("Topic {} was deleted and created again outside the operator. Adopted the new topic.",
+                     name)});
   } else {
-    decision.events.push_back(
-        {false, "TopicAdopted", fmt::format("Topic {} existed and is taken over.", name)});
+    const bool retained = EffectiveDeletionPolicy(resource.spec, decision.status) == DeletionPolicy::kRetain;
+    decision.events.push_back({false, "TopicAdopted",
+                               fmt::format("Adopted the existing topic {}. Deleting this Topic will {} it.",
+                                           name, retained ? "retain" : "delete")});
   }
   return true;
 }
 
-std::string DescribeChanges(const kafka::client::TopicConfigChange& change) {
-  std::string text;
-  for (const auto& [key, value] : change.changes) {
-    text += fmt::format("{}{}", text.empty() ? "" : ", ", key);
-    text += value ? fmt::format("={}", *value) : " removed";
-  }
-  return text;
+std::string DescribeKeptConfig(const std::string& topic, const api::StringPairs& kept) {
+  return fmt::format(
+      "Topic {} keeps {}, which spec.config omits, because the brokers' defaults could delete records "
+      "sooner. "
+      "To change a value, set it in spec.config.",
+      topic, absl::StrJoin(kept, " and ", absl::PairFormatter("=")));
 }
 
-void DecideConfigs(TopicDecision& decision, const TopicInput& input) {
+void DecideConfigs(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
   if (input.configs == nullptr) return;
-  const TopicResource& resource = *input.resource;
-  const TopicConfigs& there = *input.configs;
-  kafka::client::TopicConfigChange change;
-  change.topic = resource.KafkaName();
-  for (const auto& [key, value] : resource.spec.config) {
-    const auto it = there.find(key);
-    if (it == there.end() || !SameConfigValue(it->second, value)) change.changes.emplace_back(key, value);
-  }
-  for (const auto& [key, value] : there) {
-    const std::string& name = key;
-    const auto named = [&name](const auto& pair) { return pair.first == name; };
-    const bool wanted = std::any_of(resource.spec.config.begin(), resource.spec.config.end(), named);
-    const bool foreign = std::find(kForeignKeys.begin(), kForeignKeys.end(), key) != kForeignKeys.end();
-    if (!wanted && !foreign) change.changes.emplace_back(key, std::nullopt);
-  }
-  if (change.changes.empty()) return;
+  const std::string& name = input.resource->KafkaName();
+  TopicConfigPlan plan = PlanTopicConfig(input.resource->spec.config, *input.configs, world.inherited_config);
+  const api::StringPairs& known = input.status->kept_config;
+  if (!std::includes(known.begin(), known.end(), plan.kept.begin(), plan.kept.end()))
+    decision.events.push_back(
+        {true, std::string(reason::kRetentionKept), DescribeKeptConfig(name, plan.kept)});
+  decision.status.kept_config = std::move(plan.kept);
+  if (plan.changes.empty()) return;
+  const std::string changes = absl::StrJoin(plan.changes, ", ", [](std::string* text, const auto& change) {
+    *text +=
+        change.second ? fmt::format("set {}={}", change.first, *change.second) : "removed " + change.first;
+  });
   if (WasSettled(input)) {
     decision.events.push_back(
         {true, "ConfigDriftMended",
-         fmt::format("The configuration of topic {} was changed by somebody else and is set back: {}.",
-                     change.topic, DescribeChanges(change))});
+         fmt::format("The configuration of topic {} differed from the spec. Restored it: {}.", name,
+                     changes)});
   } else {
-    decision.events.push_back({false, "ConfigChanged",
-                               fmt::format("The configuration of topic {} is changed: {}.", change.topic,
-                                           DescribeChanges(change))});
+    decision.events.push_back(
+        {false, "ConfigChanged", fmt::format("Changed the configuration of topic {}: {}.", name, changes)});
   }
-  decision.alter = std::move(change);
+  decision.alter = {name, std::move(plan.changes)};
 }
 
-// Partitions can't be taken away. Was it asked, or did somebody else add some?
-bool ShrinkingIsAsked(const TopicInput& input) {
-  const api::TopicStatus& status = *input.status;
-  // The operator did, or had been told to until now.
-  if (input.resource->spec.autoscaling || status.autoscaling) return false;
-  if (status.topic_id.empty() || ReadyReason(status) == reason::kMorePartitions) return false;
-  if (ReadyReason(status) == reason::kPartitionsCannotShrink) return true;
-  // What stands there since it wasn't settled says nothing of what had been asked for.
-  if (!IsReady(status)) return false;
-  return status.observed_generation != input.resource->meta.generation &&
-         status.partitions > input.resource->spec.partitions;
-}
+// Appends a full stop unless the text has one.
+std::string EndSentence(std::string text) { return text.ends_with('.') ? text : text + "."; }
 
 void Grow(TopicDecision& decision, const TopicInput& input, int32_t asked) {
   const TopicResource& resource = *input.resource;
@@ -237,12 +279,10 @@ void Grow(TopicDecision& decision, const TopicInput& input, int32_t asked) {
   decision.grow = {resource.KafkaName(), asked, asked - there};
   decision.status.partitions = asked;
   std::string note =
-      fmt::format("Topic {} grows from {} to {} partitions.", resource.KafkaName(), there, asked);
-  if (asked > resource.spec.partitions) {
-    note = fmt::format("Topic {} grows from {} to {} partitions: {}.", resource.KafkaName(), there, asked,
-                       decision.status.autoscaling ? decision.status.autoscaling->message : std::string());
-  }
-  decision.events.push_back({false, "PartitionsGrown", std::move(note)});
+      fmt::format("Grew topic {} from {} to {} partitions", resource.KafkaName(), there, asked);
+  if (asked > resource.spec.MinPartitions() && decision.status.autoscaling)
+    note += ": " + decision.status.autoscaling->message;
+  decision.events.push_back({false, "PartitionsGrown", EndSentence(std::move(note))});
 }
 
 void TellScaling(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
@@ -251,76 +291,82 @@ void TellScaling(TopicDecision& decision, const TopicInput& input, const TopicWo
   if (!status || !IsHeldUp(*status)) return;
   if (input.status->autoscaling && input.status->autoscaling->reason == status->reason) return;
   decision.events.push_back({true, "PartitionsNotGrown",
-                             fmt::format("Topic {} keeps its {} partitions: {}.", input.resource->KafkaName(),
-                                         input.topic->partitions, status->message)});
+                             EndSentence(fmt::format("Did not add partitions to topic {}: {}",
+                                                     input.resource->KafkaName(), status->message))});
 }
 
-// Was it asked that replicas be dropped, or had the topic more when it was taken over, or by others?
-bool FewerReplicasAreAsked(const TopicInput& input) {
+// Returns true if the user lowered spec.replicas. Surplus replicas of any other origin, such as an adoption
+// or a manual reassignment, are never dropped. If a failure has hidden the origin, the replicas stay.
+bool ReductionIsRequested(const TopicInput& input) {
   const api::TopicStatus& status = *input.status;
-  const std::string_view why = ReadyReason(status);
-  if (why == reason::kReplicasChanging || why == reason::kReplicasBlocked) return true;
-  // Where something else went wrong since, nobody knows any more whose the others were: they stay.
-  if (status.topic_id.empty() || why == reason::kMoreReplicas || !IsReady(status)) return false;
-  return status.observed_generation != input.resource->meta.generation &&
-         status.replicas > input.resource->spec.replicas;
+  const std::optional<int32_t>& replicas = input.resource->spec.replicas;
+  if (!replicas || status.topic_id != ToString(input.topic->id)) return false;
+  if (IsChangingReplicas(status)) return true;
+  if (ReadyReason(status) == reason::kMoreReplicas || !IsReady(status)) return false;
+  return status.observed_generation != input.resource->meta.generation && status.replicas > *replicas;
 }
 
-// True: that is what there is to say of the topic.
+// Returns true if it has set the Ready condition.
 bool DecideReplicas(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
   if (input.replication == nullptr) return false;
-  const std::string_view was = ReadyReason(*input.status);
-  ReplicationVerdict verdict = JudgeReplication(input.resource->KafkaName(), input.resource->spec.replicas,
-                                                *input.replication, FewerReplicasAreAsked(input));
+  const std::optional<int32_t>& replicas = input.resource->spec.replicas;
+  const api::Condition* progress = api::FindCondition(input.status->conditions, kProgressingCondition);
+  const ReplicationRequest request = {
+      .target = {.replicas = replicas.value_or(world.default_replicas), .is_minimum = !replicas},
+      .reduction_requested = ReductionIsRequested(input),
+      .desired_brokers = world.cluster.brokers,
+      .brokers_arriving = world.brokers_arriving,
+      .elapsed_ms = progress == nullptr ? 0 : world.now_ms - progress->last_transition_time_ms};
+  ReplicationVerdict verdict = JudgeReplication(input.resource->KafkaName(), request, *input.replication);
+  const bool was_changing = IsChangingReplicas(*input.status);
   if (verdict.reason.empty()) {
-    if (was == reason::kReplicasChanging)
-      decision.events.push_back({false, "ReplicasChanged", std::move(verdict.message)});
+    if (was_changing) decision.events.push_back({false, "ReplicasChanged", std::move(verdict.message)});
     return false;
   }
   if (verdict.reason == reason::kTooFewBrokers) {
     Refuse(decision, input, world, verdict.reason, std::move(verdict.message));
     return true;
   }
-  const bool changes = verdict.reason == reason::kReplicasChanging;
-  if (changes) {
-    decision.replicas = input.resource->spec.replicas;
-    decision.again = kReplicationPoll;
-    if (was != verdict.reason)
-      decision.events.push_back({false, std::string(verdict.reason), verdict.message});
-  }
-  SetReady(decision, input, world, !changes, verdict.reason, std::move(verdict.message));
+  decision.replicas = verdict.change;
+  if (verdict.change || world.brokers_arriving) decision.again = kReplicationPoll;
+  if (verdict.change && !was_changing)
+    decision.events.push_back({false, std::string(verdict.reason), verdict.message});
+  SetReady(decision, input, world, true, verdict.reason, std::move(verdict.message));
   return true;
 }
 
 void DecideExisting(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
-  const TopicResource& resource = *input.resource;
+  const api::TopicSpec& spec = input.resource->spec;
+  const std::string& name = input.resource->KafkaName();
   const ObservedTopic& topic = *input.topic;
-  decision.status.observed_generation = resource.meta.generation;
+  api::TopicStatus& status = decision.status;
+  status.observed_generation = input.resource->meta.generation;
   if (!TakeOver(decision, input, world)) return;
-  WantFinalizer(decision, input);
-  DecideConfigs(decision, input);
-  decision.status.topic_id = ToString(topic.id);
-  decision.status.partitions = topic.partitions;
-  decision.status.replicas = input.replication == nullptr ? topic.replicas : input.replication->fewest;
+  UpdateFinalizer(decision, input, EffectiveDeletionPolicy(spec, status));
+  DecideConfigs(decision, input, world);
+  status.cluster_id = world.cluster_id;
+  status.topic_id = ToString(topic.id);
+  status.partitions = topic.partitions;
+  status.replicas = input.replication == nullptr ? topic.replicas : input.replication->fewest;
   Measure(decision, input);
   TellScaling(decision, input, world);
-  const int32_t asked = PartitionsAskedFor(resource.spec, input.scaling);
+  const int32_t asked = PartitionsAskedFor(spec, input.scaling);
   if (topic.partitions < asked) Grow(decision, input, asked);
-  const int32_t most = resource.spec.autoscaling ? resource.spec.autoscaling->max_partitions : asked;
-  if (topic.partitions > asked && ShrinkingIsAsked(input)) {
-    Refuse(
-        decision, input, world, reason::kPartitionsCannotShrink,
-        fmt::format(
-            "Topic {0} has {1} partitions; Kafka can't take any away. Set spec.partitions to at least {1}, "
-            "or delete the Topic and create it anew without its data.",
-            resource.KafkaName(), topic.partitions));
-  } else if (DecideReplicas(decision, input, world)) {
-  } else if (topic.partitions > most) {
-    SetReady(decision, input, world, true, reason::kMorePartitions,
-             fmt::format("Topic {} has {} partitions, {} are asked for; partitions can't be taken away.",
-                         resource.KafkaName(), topic.partitions, most));
+  if (DecideReplicas(decision, input, world)) return;
+  const int32_t most =
+      spec.autoscaling ? spec.autoscaling->max_partitions : spec.partitions.value_or(topic.partitions);
+  if (topic.partitions > most) {
+    SetReady(
+        decision, input, world, true, reason::kMorePartitions,
+        fmt::format("Topic {0} has {1} partitions, and the spec allows {2}. Kafka cannot remove partitions. "
+                    "Set spec.{3} to {1}.",
+                    name, topic.partitions, most,
+                    spec.autoscaling ? "autoscaling.maxPartitions" : "partitions"));
+  } else if (!status.kept_config.empty()) {
+    SetReady(decision, input, world, true, reason::kRetentionKept,
+             DescribeKeptConfig(name, status.kept_config));
   } else {
-    SetReady(decision, input, world, true, reason::kReady, "The topic is as asked for.");
+    SetReady(decision, input, world, true, reason::kReady, kMatchesSpec);
   }
 }
 
@@ -330,34 +376,24 @@ void DecideWithoutCluster(TopicDecision& decision, const TopicInput& input, cons
     case KafkaCluster::State::kNotFound:
       DropFinalizer(decision, input);
       return Refuse(decision, input, world, reason::kClusterNotFound,
-                    fmt::format("{} doesn't exist in this namespace. Create it, or correct spec.cluster.",
+                    fmt::format("{} does not exist in this namespace. Create it, or create this Topic again "
+                                "with the correct spec.cluster.",
                                 cluster.name));
     case KafkaCluster::State::kDeleting:
       DropFinalizer(decision, input);
       return Refuse(decision, input, world, reason::kClusterNotFound,
                     fmt::format("{} is being deleted.", cluster.name));
     case KafkaCluster::State::kNotReady:
-      if (WasSettled(input)) return;  // the Cluster says it; a topic that is as asked for stays so
+      if (WasSettled(input)) return;  // The Cluster reports the outage, so its Topics do not repeat it.
       return Refuse(decision, input, world, reason::kClusterNotReady,
                     cluster.message.empty()
-                        ? fmt::format("{} isn't ready yet.", cluster.name)
-                        : fmt::format("{} isn't ready yet: {}", cluster.name, cluster.message));
+                        ? fmt::format("{} is not ready yet.", cluster.name)
+                        : fmt::format("{} is not ready yet: {}", cluster.name, cluster.message));
     case KafkaCluster::State::kReady:
       if (world.unreachable_for_ms < (WasSettled(input) ? kReadyPatienceMs : kUnreadyPatienceMs)) return;
       return Refuse(decision, input, world, reason::kBrokerUnreachable,
-                    fmt::format("{} doesn't answer: {}", cluster.name, Message(world.reached)));
+                    fmt::format("Cannot reach {}: {}", cluster.name, Message(world.reached)));
   }
-}
-
-// The elements of a list, a boolean or a word, as Kafka reads them.
-std::string Normal(std::string_view value) {
-  std::string normal;
-  for (const char c : value) {
-    if (c != ' ' && c != '\t') normal += c;
-  }
-  if (absl::EqualsIgnoreCase(normal, "true")) return "true";
-  if (absl::EqualsIgnoreCase(normal, "false")) return "false";
-  return normal;
 }
 
 }  // namespace
@@ -372,30 +408,30 @@ TopicDecision DecideTopic(const TopicInput& input, const TopicWorld& world) {
   if (!input.resource->faults.empty()) {
     decision.status.observed_generation = input.resource->meta.generation;
     Refuse(decision, input, world, reason::kInvalidSpec, input.resource->faults);
-  } else if (input.rival != nullptr && world.cluster.state != KafkaCluster::State::kNotFound) {
-    decision.status.observed_generation = input.resource->meta.generation;
-    DropFinalizer(decision, input);
-    decision.status.topic_id.clear();
-    Refuse(decision, input, world, reason::kResourceConflict,
-           fmt::format("Topic {} is described by {} already, which is older. Delete one of the two.",
-                       input.resource->KafkaName(), ToString(input.rival->meta.name)));
   } else if (world.cluster.state != KafkaCluster::State::kReady || !world.reached.ok()) {
     DecideWithoutCluster(decision, input, world);
+  } else if (input.ownership.other_owner) {
+    DecideConflict(decision, input, world);
   } else if (input.topic == nullptr) {
     DecideCreation(decision, input, world);
   } else {
     DecideExisting(decision, input, world);
   }
+  RecordDeletionPolicy(input.resource->spec, decision.status);
   return decision;
 }
 
 void Complete(TopicDecision& decision, const TopicInput& input, const TopicWorld& world,
               const TopicId& created) {
   if (!decision.create) return;
+  decision.status.cluster_id = world.cluster_id;
   decision.status.topic_id = ToString(created);
+  decision.status.origin = api::TopicOrigin::kCreated;
   decision.status.partitions = decision.create->partitions;
-  decision.status.replicas = decision.create->replication_factor;
-  SetReady(decision, input, world, true, reason::kReady, "The topic is as asked for.");
+  decision.status.replicas = std::max<int32_t>(decision.create->replication_factor, 0);
+  if (decision.status.replicas == 0) decision.again = kReplicationPoll;
+  RecordDeletionPolicy(input.resource->spec, decision.status);
+  SetReady(decision, input, world, true, reason::kReady, kMatchesSpec);
 }
 
 void Fail(TopicDecision& decision, const TopicInput& input, const TopicWorld& world, const Status& why) {
@@ -410,17 +446,25 @@ void Fail(TopicDecision& decision, const TopicInput& input, const TopicWorld& wo
       decision.finalizer = TopicDecision::Finalizer::kKeep;
       decision.again = absl::Seconds(1);
       SetReady(decision, input, world, false, reason::kDeleting,
-               fmt::format("The topic can't be deleted yet: {}", Message(why)));
+               fmt::format("Cannot delete the topic yet: {}", Message(why)));
       return;
     }
-    Release(decision, input, "TopicLeftBehind",
-            fmt::format("Topic {} couldn't be deleted and may still be there: {}", resource.KafkaName(),
-                        Message(why)));
-    return;
+    return LeaveTopic(decision, input, "TopicLeftBehind", std::string(Message(why)));
   }
   if (answered) decision.status.observed_generation = resource.meta.generation;
+  RecordDeletionPolicy(resource.spec, decision.status);
   Refuse(decision, input, world, answered ? reason::kKafkaError : reason::kBrokerUnreachable,
          std::string(Message(why)));
+}
+
+void TellBlocked(TopicDecision& decision, const TopicInput& input, const TopicWorld& world,
+                 const std::string& why) {
+  const std::string message = EndSentence(
+      fmt::format("Cannot change the replicas of topic {} yet: {}", input.resource->KafkaName(), why));
+  // Following the default is briefly blocked whenever a new broker starts, which does not deserve a warning.
+  if (input.resource->spec.replicas && ReadyReason(*input.status) != reason::kReplicasBlocked)
+    decision.events.push_back({true, std::string(reason::kReplicasBlocked), message});
+  SetReady(decision, input, world, true, reason::kReplicasBlocked, message);
 }
 
 bool NeedsConfigs(const TopicResource& resource, const api::TopicStatus& status, const ObservedTopic* topic) {
@@ -430,19 +474,12 @@ bool NeedsConfigs(const TopicResource& resource, const api::TopicStatus& status,
 }
 
 bool NeedsReplication(const TopicResource& resource, const api::TopicStatus& status,
-                      const ObservedTopic* topic) {
-  if (topic == nullptr || resource.meta.deleting() || !resource.faults.empty()) return false;
-  const int32_t wanted = resource.spec.replicas;
-  return topic->replicas != wanted || topic->uneven || ReadyReason(status) == reason::kReplicasChanging ||
-         (status.topic_id == ToString(topic->id) && status.replicas != wanted);
-}
-
-void TellBlocked(TopicDecision& decision, const TopicInput& input, const TopicWorld& world,
-                 const std::string& why) {
-  std::erase_if(decision.events,
-                [](const TopicEvent& event) { return event.reason == reason::kReplicasChanging; });
-  Refuse(decision, input, world, reason::kReplicasBlocked,
-         fmt::format("The replicas of topic {} can't be changed yet: {}.", input.resource->KafkaName(), why));
+                      const ObservedTopic& topic, const TopicWorld& world) {
+  if (resource.meta.deleting() || !resource.faults.empty()) return false;
+  const bool off_target = resource.spec.replicas ? topic.replicas != *resource.spec.replicas
+                                                 : topic.replicas < world.default_replicas;
+  return off_target || topic.uneven || IsChangingReplicas(status) ||
+         (status.topic_id == ToString(topic.id) && status.replicas != topic.replicas);
 }
 
 bool HasScalingNews(const TopicResource& resource, const api::TopicStatus& status,
@@ -450,37 +487,6 @@ bool HasScalingNews(const TopicResource& resource, const api::TopicStatus& statu
   if (!scaling || !resource.spec.autoscaling || resource.meta.deleting()) return false;
   return PartitionsAskedFor(resource.spec, scaling) > status.partitions ||
          !SameScaling(ScalingStatus(resource.spec, status.autoscaling, scaling, 0), status.autoscaling);
-}
-
-std::vector<const TopicResource*> FindRivals(const std::vector<TopicRef>& resources) {
-  const auto before = [](const TopicResource& a, const TopicResource& b) {
-    return std::tuple(a.meta.deleting(), a.meta.creation_time_ms, std::tie(a.meta.name)) <
-           std::tuple(b.meta.deleting(), b.meta.creation_time_ms, std::tie(b.meta.name));
-  };
-  absl::flat_hash_map<std::string_view, const TopicResource*> claims;
-  claims.reserve(resources.size());
-  for (const TopicRef& resource : resources) {
-    if (!resource->faults.empty() && !resource->meta.deleting()) continue;
-    const TopicResource*& first = claims[resource->KafkaName()];
-    if (first == nullptr || before(*resource, *first)) first = resource.get();
-  }
-  std::vector<const TopicResource*> rivals;
-  rivals.reserve(resources.size());
-  for (const TopicRef& resource : resources) {
-    const auto claim = claims.find(resource->KafkaName());
-    const bool has_it = claim == claims.end() || claim->second == resource.get();
-    rivals.push_back(has_it ? nullptr : claim->second);
-  }
-  return rivals;
-}
-
-bool SameConfigValue(std::string_view a, std::string_view b) {
-  if (a == b) return true;
-  const std::string x = Normal(a), y = Normal(b);
-  double p = 0, q = 0;
-  // Above 2^53 two integers may be one double.
-  constexpr double kExact = 9e15;
-  return x == y || (absl::SimpleAtod(x, &p) && absl::SimpleAtod(y, &q) && p == q && std::abs(p) < kExact);
 }
 
 }  // namespace dohle::reconcile

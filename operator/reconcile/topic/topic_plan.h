@@ -1,9 +1,8 @@
-// What is to be done for one Topic: from what is asked for and what there is, to actions and the status that
-// will hold once they have been done. Pure; one decision knows nothing of the others but who claims the same
-// topic.
+// Decides what to do for one Topic. The input is the resource and the observed state of its Kafka topic. The
+// output is the actions to take and the status to store after they have succeeded. All functions are pure.
 //
-// Whatever was decided before may have been done, half or whole, and forgotten: decisions are made from what
-// is seen alone, so that deciding again does no harm.
+// An earlier decision may have been carried out partly or completely and then forgotten. Decisions therefore
+// depend only on what is observed and stored, so that repeating one is harmless.
 #pragma once
 
 #include <cstdint>
@@ -15,62 +14,73 @@
 #include "absl/time/time.h"
 #include "lib/base/string_map.h"
 #include "lib/kafka/client/admin.h"
+#include "operator/reconcile/topic/topic_config.h"
+#include "operator/reconcile/topic/topic_finalizer.h"
+#include "operator/reconcile/topic/topic_owners.h"
 #include "operator/reconcile/topic/topic_replication.h"
 #include "operator/reconcile/topic/topic_resource.h"
 #include "operator/reconcile/topic/topic_scaling.h"
 
 namespace dohle::reconcile {
 
-inline constexpr std::string_view kTopicFinalizer = "dohle.dev/topic";
-
-// Reasons of the condition Ready.
+// Reasons of the Ready condition. topic_replication.h has more, and docs/operator.md explains them all.
 namespace topic_reason {
 inline constexpr std::string_view kReady = "Ready";
-inline constexpr std::string_view kMorePartitions = "MorePartitionsThanAsked";  // Ready all the same
+inline constexpr std::string_view kMorePartitions = "MorePartitionsThanAsked";
+inline constexpr std::string_view kRetentionKept = "RetentionKept";
 inline constexpr std::string_view kCreating = "Creating";
 inline constexpr std::string_view kDeleting = "Deleting";
 inline constexpr std::string_view kInvalidSpec = "InvalidSpec";
 inline constexpr std::string_view kClusterNotFound = "ClusterNotFound";
 inline constexpr std::string_view kClusterNotReady = "ClusterNotReady";
 inline constexpr std::string_view kBrokerUnreachable = "BrokerUnreachable";
-inline constexpr std::string_view kPartitionsCannotShrink = "PartitionsCannotShrink";
 inline constexpr std::string_view kResourceConflict = "ResourceConflict";
 inline constexpr std::string_view kAdoptionRefused = "AdoptionRefused";
 inline constexpr std::string_view kKafkaError = "KafkaError";
 }  // namespace topic_reason
 
-// How long a Topic that is being deleted waits for a cluster that doesn't delete it, while an operator asks.
+// The operator tries this long to delete a topic before it lets the Topic go and leaves the topic behind.
 inline constexpr int64_t kDeletionPatienceMs = 30'000;
-// Whoever deletes a Cluster with its Topics may delete them first: their data is to stay with its volumes.
+// A topic is deleted this long after its Topic. If the Cluster is deleted meanwhile, the topic is not
+// deleted, so that its records follow the deletion policy of the Cluster's volumes.
 inline constexpr int64_t kClusterMayFollowMs = 2'000;
-// How long a Topic says nothing of a cluster that doesn't answer: one that is as asked for, and others.
+// A cluster must be unreachable for this long before a Ready Topic, or any other Topic, reports it.
 inline constexpr int64_t kReadyPatienceMs = 30'000;
 inline constexpr int64_t kUnreadyPatienceMs = 3'000;
 
-// The Kafka cluster that Topics name.
+// The Kafka cluster that a group of Topics refers to.
 struct KafkaCluster {
   enum class State { kNotFound, kDeleting, kNotReady, kReady };
   State state = State::kReady;
-  std::string name;       // for messages: "Cluster demo", or the bootstrap servers
-  std::string bootstrap;  // "host:port,…"; set if kReady
-  std::string message;    // of kNotReady: what it waits for
-  bool foreign = false;   // the operator doesn't run it: whoever copies there sets the throttle, too
+  std::string name;       // The name in messages: "Cluster demo", or the bootstrap servers.
+  std::string bootstrap;  // "host:port,host:port". Set in the state kReady.
+  std::string message;    // In the state kNotReady, explains why the Cluster is not ready.
+  bool foreign = false;   // True for spec.bootstrapServers. The reconciler then throttles copies itself.
+  // The Cluster's desired and ready brokers and its default replication factor. All are 0 if `foreign`.
+  int32_t brokers = 0;
+  int32_t ready_brokers = 0;
+  int32_t default_replicas = 0;
 };
 
 struct ObservedTopic {
   TopicId id;
   int32_t partitions = 0;
-  int32_t replicas = 0;  // of its first partition, with those that are on their way
-  bool uneven = false;   // some partition has another number
+  int32_t replicas = 0;  // The replicas of the first partition, including those that are being added.
+  bool uneven = false;   // True if another partition has a different number of replicas.
   bool internal = false;
 };
 
-// What is seen of the cluster in one turn.
+// The state of the cluster that one reconciliation observed.
 struct TopicWorld {
   KafkaCluster cluster;
-  Status reached;  // not OK: nobody answered, nothing is known of topics
+  Status reached;  // If this is an error, the cluster did not respond and nothing is known about its topics.
   int64_t unreachable_for_ms = 0;
   int64_t now_ms = 0;
+  std::string cluster_id;
+  int32_t brokers = 0;            // The number of registered brokers.
+  bool brokers_arriving = false;  // True while the Cluster's missing brokers are expected within seconds.
+  int32_t default_replicas = 0;   // The replication factor of Topics that omit it, or 0 if it is unknown.
+  kafka::client::TopicConfigs inherited_config;  // See InheritedRetention().
 };
 
 // What is measured of a topic, for its status.
@@ -80,46 +90,47 @@ struct TopicMeasures {
   std::optional<api::TopicLag> largest_lag;
 };
 
-// What is known of one Topic and its topic. Pointers may be null where nothing is known.
+// The state of one Topic and its Kafka topic. The pointers are borrowed for the duration of a call.
 struct TopicInput {
   const TopicResource* resource = nullptr;
-  const api::TopicStatus* status = nullptr;  // as stored last: the resource's, or newer
-  bool finalizer = false;                    // likewise
-  int64_t deletion_seen_ms = 0;              // when this process saw first that it is being deleted
+  // The status and the finalizer as last written. They can be newer than `resource`.
+  const api::TopicStatus* status = nullptr;
+  bool finalizer = false;
+  int64_t deletion_seen_ms = 0;  // When this process first saw that the Topic is being deleted.
   bool namespace_terminating = false;
-  // Of the one that has the topic if this one hasn't; of the one that waits for it if this one is deleted.
-  const TopicResource* rival = nullptr;
-  const ObservedTopic* topic = nullptr;                  // null: there is none
-  const kafka::client::TopicConfigs* configs = nullptr;  // null: not looked at in this turn
-  const ReplicationSight* replication = nullptr;         // null: not looked at in this turn
-  bool creation_unclear = false;                         // its creation was asked for, no answer came
-  std::optional<TopicMeasures> measures;                 // none: nothing was measured yet
-  std::optional<TopicScaling> scaling;                   // none: no autoscaling, or nothing is known yet
+  TopicOwnership ownership;
+  const ObservedTopic* topic = nullptr;                  // Null if the topic does not exist.
+  const kafka::client::TopicConfigs* configs = nullptr;  // Null if they were not read this time.
+  const ReplicationSight* replication = nullptr;         // Null if it was not read this time.
+  bool creation_unclear = false;                         // A request to create the topic got no response.
+  std::optional<TopicMeasures> measures;                 // Unset if nothing has been measured yet.
+  std::optional<TopicScaling> scaling;                   // Unset if autoscaling is off or has no data yet.
 };
 
 struct TopicEvent {
   bool warning = false;
-  std::string reason;  // CamelCase
-  std::string note;    // a sentence
+  std::string reason;  // One word in CamelCase.
+  std::string note;    // One or more sentences.
   bool operator==(const TopicEvent&) const = default;
 };
 
 struct TopicDecision {
   enum class Finalizer { kKeep, kAdd, kRemove };
-  // Added before anything is done in Kafka; removed after all is done.
+  // The finalizer is added before any action in Kafka, and removed after all of them.
   Finalizer finalizer = Finalizer::kKeep;
-  // At most: create, or delete, or grow and alter.
+  // A decision creates the topic, deletes it, or changes it.
   std::optional<kafka::client::NewTopic> create;
   std::optional<kafka::client::TopicGrowth> grow;
   std::optional<kafka::client::TopicConfigChange> alter;
   std::optional<TopicId> remove;
-  // Each partition shall have that many replicas: the turn moves some of them (topic_replication.h).
-  std::optional<int32_t> replicas;
-  // Recorded once the actions have succeeded.
+  // If set, the reconciler starts the next reassignments towards this target.
+  std::optional<ReplicaTarget> replicas;
+  // If true, the Topic declines to manage the topic, and the reconciler calls TopicOwners::Release().
+  bool release_claim = false;
+  // The events to record and the status to store after the actions have succeeded.
   std::vector<TopicEvent> events;
-  // Once the actions have succeeded; the same as stored if nothing is to be written.
   api::TopicStatus status;
-  // Look again after so long, though nothing changes.
+  // If set, the Topic is reconciled again after this time even if nothing changes.
   std::optional<absl::Duration> again;
 
   bool acts() const { return create || grow || alter || remove; }
@@ -127,36 +138,31 @@ struct TopicDecision {
 
 TopicDecision DecideTopic(const TopicInput& input, const TopicWorld& world);
 
-// The actions of a decision have succeeded: completes its status. `created` is the id of a new topic.
+// Completes the status after the actions of `decision` have succeeded. `created` is the id of a new topic.
 void Complete(TopicDecision& decision, const TopicInput& input, const TopicWorld& world,
               const TopicId& created);
-// An action failed: says so in place of what was to be said. A deletion that has failed for too long is given
-// up.
+// Replaces the status and the events of `decision` with a report of the failure `why`. Gives up a deletion
+// that has failed for kDeletionPatienceMs.
 void Fail(TopicDecision& decision, const TopicInput& input, const TopicWorld& world, const Status& why);
-
-// Whether deciding takes the topic's configuration: what is asked for may not be what there is.
-bool NeedsConfigs(const TopicResource& resource, const api::TopicStatus& status, const ObservedTopic* topic);
-
-// Whether deciding takes a look at where its replicas are: there aren't as many as asked for, or weren't yet.
-bool NeedsReplication(const TopicResource& resource, const api::TopicStatus& status,
-                      const ObservedTopic* topic);
-// Nothing can be moved for now: says so in place of what was to be said.
+// Reports in `decision` that no replica can be moved at the moment, for the reason `why`.
 void TellBlocked(TopicDecision& decision, const TopicInput& input, const TopicWorld& world,
                  const std::string& why);
 
-// Whether what autoscaling asks for isn't done or isn't told yet.
+// Returns the policy that applies if the Topic is deleted now. Without spec.deletionPolicy, it is kDelete
+// only if the Topic is known to have created the topic and kRetain has not been in effect.
+api::DeletionPolicy EffectiveDeletionPolicy(const api::TopicSpec& spec, const api::TopicStatus& status);
+
+// Returns true if the decision needs TopicInput::configs.
+bool NeedsConfigs(const TopicResource& resource, const api::TopicStatus& status, const ObservedTopic* topic);
+// Returns true if the decision needs TopicInput::replication, which is expensive to read.
+bool NeedsReplication(const TopicResource& resource, const api::TopicStatus& status,
+                      const ObservedTopic& topic, const TopicWorld& world);
+
+// Returns true if the autoscaler's latest decision has not been carried out or reported yet.
 bool HasScalingNews(const TopicResource& resource, const api::TopicStatus& status,
                     const std::optional<TopicScaling>& scaling);
 
-// Who has each topic, out of all Topics of a cluster. Those that aren't being deleted come before those that
-// are; then the oldest has it, then the first by name. Same order as `resources`: null for those that have
-// theirs and that nobody else waits for.
-std::vector<const TopicResource*> FindRivals(const std::vector<TopicRef>& resources);
-
-// Kafka stores values as they were written and compares them by what they mean.
-bool SameConfigValue(std::string_view a, std::string_view b);
-
-// Whether the two say the same; of measures only if they differ by more than a tenth.
+// Returns true if the difference is not worth a write. Measurements may differ by up to 10 percent.
 bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b);
 
 }  // namespace dohle::reconcile

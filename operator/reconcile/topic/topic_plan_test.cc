@@ -1,12 +1,20 @@
-// The cases in testdata/topic_plan.txt (test_plan_cases.h); a scene is what is asked for and what is seen:
-//   topic NAME k=v…      the resource; cfg.KEY=VALUE, policy=, adoption=, generation=, deleted_ago_ms=,
-//   finalizer status k=v…          as stored: ready=, reason=, generation=, id=, partitions= seen k=v… the
-//   topic in Kafka: id=, partitions=, replicas=, cfg.KEY=VALUE, internal cluster STATE        NotFound,
-//   Deleting, NotReady; none: Ready unreachable MS       nobody has answered for so long terminating,
-//   unclear, rival NAME fails CODE WORDS     Kafka answers the actions so; `lost`: it doesn't answer
-//   replication BROKERS FEWEST MOST PARTITIONS REPLICAS...   what is seen of it
-//   autoscaling MAX [WANTED REASON]   the resource has it, its status tells so
-//   wants PARTITIONS REASON NOTE      it asks for so many; `holds`: it would, but something forbids it
+// Runs the cases in testdata/topic_plan.txt (see test_plan_cases.h). A scene consists of these lines:
+//
+//   topic NAME ...     The resource: partitions=, replicas= (a number or `omitted`), cfg.KEY=VALUE, policy=
+//                      (Delete, Retain or `omitted`), adoption=, generation=, deleted_ago_ms=, finalizer.
+//   status ...         The stored status: ready=, reason=, generation=, id=, partitions=, origin=, policy=.
+//   seen ...           The Kafka topic: id=, partitions=, replicas=, cfg.KEY=VALUE, internal.
+//   cluster STATE      NotFound, Deleting or NotReady.
+//   brokers REGISTERED DESIRED DEFAULT_REPLICAS [arriving]
+//   unreachable MS     The cluster has not responded for this long.
+//   owner NAME         Another Topic manages the topic.
+//   successor NAME     Another Topic waits for the topic.
+//   terminating        The namespace is being deleted.
+//   unclear            A request to create the topic got no response.
+//   fails CODE TEXT    Kafka rejects the actions. With `lost`, it does not respond.
+//   replication BROKERS FEWEST MOST PARTITIONS REPLICAS...
+//   autoscaling MAX [WANTED REASON]    The spec's limit and the stored status of autoscaling.
+//   wants PARTITIONS REASON NOTE       The autoscaler's decision. With `holds`, it may not add partitions.
 #include "operator/reconcile/topic/topic_plan.h"
 
 #include <fmt/format.h>
@@ -46,14 +54,18 @@ std::string Word(const Words& words, const std::string& key) {
 }
 Uuid Id(int64_t number) { return {0, static_cast<uint64_t>(number)}; }
 
+api::DeletionPolicy Policy(const std::string& word) {
+  return word == "Retain" ? api::DeletionPolicy::kRetain : api::DeletionPolicy::kDelete;
+}
+
 // One case.
 struct Scene {
   TopicResource resource;
-  TopicResource rival;
+  TopicOwnership ownership;
   ObservedTopic topic;
   kafka::client::TopicConfigs configs;
   int64_t deletion_seen_ms = 0;
-  bool seen = false, looked = false, has_rival = false, terminating = false, unclear = false;
+  bool seen = false, looked = false, terminating = false, unclear = false;
   TopicWorld world;
   std::optional<Status> failure;
   std::optional<TopicScaling> scaling;
@@ -62,6 +74,7 @@ struct Scene {
   Scene() {
     world.now_ms = kNowMs;
     world.cluster.name = "Cluster demo";
+    world.inherited_config = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}};
     resource.meta.name = {"default", "orders"};
     resource.meta.generation = 1;
   }
@@ -71,10 +84,10 @@ struct Scene {
     in >> name;
     resource.meta.name.name = name;
     const Words words = Split(in);
-    resource.spec.partitions = static_cast<int32_t>(Number(words, "partitions", 1));
-    resource.spec.replicas = static_cast<int32_t>(Number(words, "replicas", 1));
+    if (words.contains("partitions")) resource.spec.partitions = Number(words, "partitions", 1);
+    if (Word(words, "replicas") != "omitted") resource.spec.replicas = Number(words, "replicas", 1);
     resource.meta.generation = Number(words, "generation", 1);
-    if (Word(words, "policy") == "Retain") resource.spec.deletion_policy = api::DeletionPolicy::kRetain;
+    if (Word(words, "policy") != "omitted") resource.spec.deletion_policy = Policy(Word(words, "policy"));
     if (Word(words, "adoption") == "Refuse") resource.spec.adoption_policy = api::AdoptionPolicy::kRefuse;
     if (words.contains("finalizer")) resource.meta.finalizers.emplace_back(kTopicFinalizer);
     if (words.contains("fault")) resource.faults = "spec." + Word(words, "fault") + " is wrong";
@@ -96,6 +109,10 @@ struct Scene {
       status.topic_id = ToString(Id(Number(words, "id", 0)));
       status.replicas = static_cast<int32_t>(Number(words, "replicas", 1));
     }
+    status.deletion_policy = resource.spec.deletion_policy;
+    if (words.contains("policy")) status.deletion_policy = Policy(Word(words, "policy"));
+    if (Word(words, "origin") == "Created") status.origin = api::TopicOrigin::kCreated;
+    if (Word(words, "origin") == "Adopted") status.origin = api::TopicOrigin::kAdopted;
     api::Condition ready;
     ready.type = "Ready";
     ready.status = Word(words, "ready");
@@ -146,10 +163,12 @@ struct Scene {
     if (verb == "unclear") unclear = true;
     if (verb == "replication") ReadReplication(in);
     if (verb == "lost") failure = MakeStatus(StatusCode::kUnavailable, "connection to a:1 is gone");
-    if (verb == "rival") {
-      in >> rival.meta.name.name;
-      rival.meta.name.ns = "default";
-      has_rival = true;
+    if (verb == "owner" || verb == "successor") {
+      in >> word;
+      (verb == "owner" ? ownership.other_owner : ownership.successor) = k8s::ObjectName{"default", word};
+    } else if (verb == "brokers") {
+      in >> world.brokers >> world.cluster.brokers >> world.default_replicas >> word;
+      world.brokers_arriving = word == "arriving";
     } else if (verb == "cluster") {
       in >> word;
       using State = KafkaCluster::State;
@@ -174,7 +193,7 @@ struct Scene {
     input.finalizer = resource.meta.HasFinalizer(kTopicFinalizer);
     input.deletion_seen_ms = deletion_seen_ms;
     input.namespace_terminating = terminating;
-    input.rival = has_rival ? &rival : nullptr;
+    input.ownership = ownership;
     input.topic = seen ? &topic : nullptr;
     input.configs = looked ? &configs : nullptr;
     input.creation_unclear = unclear;
@@ -200,6 +219,10 @@ std::string Show(const TopicDecision& decision, const api::TopicStatus& before) 
       line(value ? fmt::format("set {}={}", key, *value) : fmt::format("unset {}", key));
     }
   }
+  if (decision.replicas) {
+    line(fmt::format("reassign to {}{}", decision.replicas->is_minimum ? "at least " : "",
+                     decision.replicas->replicas));
+  }
   if (decision.remove) line(fmt::format("delete {}", ToString(*decision.remove)));
   if (decision.finalizer == TopicDecision::Finalizer::kRemove) line("finalizer removed");
   for (const TopicEvent& event : decision.events) {
@@ -213,6 +236,7 @@ std::string Show(const TopicDecision& decision, const api::TopicStatus& before) 
   const api::TopicStatus& status = decision.status;
   line(fmt::format("status generation={} id={} partitions={} replicas={}", status.observed_generation,
                    status.topic_id.empty() ? "none" : status.topic_id, status.partitions, status.replicas));
+  if (status.deletion_policy == api::DeletionPolicy::kRetain) line("Retain is in effect");
   for (const api::Condition& condition : status.conditions) {
     line(fmt::format("{}={} {}: {}", condition.type, condition.status, condition.reason, condition.message));
   }
@@ -238,42 +262,6 @@ std::string Play(const PlanCase& one) {
 }
 
 TEST(TopicPlanTest, AsInTheFile) { CheckPlanCases(DOHLE_TESTDATA "/topic_plan.txt", &Play); }
-
-TopicRef Resource(const std::string& name, int64_t created_ms, bool deleting = false) {
-  auto resource = std::make_shared<TopicResource>();
-  resource->meta.name = {"default", name};
-  resource->meta.creation_time_ms = created_ms;
-  resource->spec.topic_name = "orders";
-  if (deleting) resource->meta.deletion_time_ms = kNowMs;
-  return resource;
-}
-
-TEST(TopicPlanTest, TheOldestHasTheTopicThenTheFirstByName) {
-  const std::vector<TopicRef> topics = {Resource("c", 2), Resource("b", 1), Resource("a", 1)};
-  const auto rivals = FindRivals(topics);
-  ASSERT_NE(rivals[0], nullptr);
-  EXPECT_EQ(rivals[0]->meta.name.name, "a");
-  EXPECT_EQ(rivals[1]->meta.name.name, "a");
-  EXPECT_EQ(rivals[2], nullptr);
-}
-
-TEST(TopicPlanTest, WhoStaysComesBeforeWhoGoes) {
-  const std::vector<TopicRef> topics = {Resource("old", 1, true), Resource("new", 9)};
-  const auto rivals = FindRivals(topics);
-  ASSERT_NE(rivals[0], nullptr);
-  EXPECT_EQ(rivals[0]->meta.name.name, "new");
-  EXPECT_EQ(rivals[1], nullptr);
-}
-
-TEST(TopicPlanTest, ValuesAreComparedByWhatTheyMean) {
-  EXPECT_TRUE(SameConfigValue("compact,delete", "compact, delete"));
-  EXPECT_TRUE(SameConfigValue("0.50", "0.5"));
-  EXPECT_TRUE(SameConfigValue("TRUE", "true"));
-  EXPECT_TRUE(SameConfigValue(" 100 ", "100"));
-  EXPECT_FALSE(SameConfigValue("100", "1000"));
-  EXPECT_FALSE(SameConfigValue("9223372036854775807", "9223372036854775806"));
-  EXPECT_FALSE(SameConfigValue("compact,delete", "delete"));
-}
 
 TEST(TopicPlanTest, SmallChangesOfMeasuresAreNoChange) {
   api::TopicStatus a, b;

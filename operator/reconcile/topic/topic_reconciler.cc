@@ -1,6 +1,7 @@
 #include "operator/reconcile/topic/topic_reconciler.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "lib/kafka/client/kafka_status.h"
@@ -52,11 +53,12 @@ void Expire(Map& map, env::MonotonicTime now) {
 }  // namespace
 
 TopicReconciler::TopicReconciler(env::Env& env, env::Executor& executor, k8s::Client& api, EventSink& events,
-                                 TopicReconcilerOptions options)
+                                 TopicOwners& owners, TopicReconcilerOptions options)
     : env_(env),
       executor_(executor),
       api_(api),
       events_(events),
+      owners_(owners),
       options_(std::move(options)),
       copies_(executor.clock()) {}
 
@@ -72,6 +74,7 @@ env::Task<absl::Duration> TopicReconciler::RunOnce(TopicInputs inputs) {
   turn.inputs = std::move(inputs);
   Begin(turn);
   if (turn.candidates.empty() && !throttled_) co_return End(turn);
+  turn.world.cluster = turn.inputs.cluster;
   if (turn.inputs.cluster.state == KafkaCluster::State::kReady) {
     turn.world.reached = co_await Look(&turn);
     if (closed_) co_return absl::InfiniteDuration();
@@ -83,7 +86,6 @@ env::Task<absl::Duration> TopicReconciler::RunOnce(TopicInputs inputs) {
       turn.world.unreachable_for_ms = absl::ToInt64Milliseconds(Now() - *unreachable_since_);
     }
   }
-  turn.world.cluster = turn.inputs.cluster;
   turn.world.now_ms = executor_.clock().WallTimeMs();
   Decide(turn);
   co_await AddFinalizers(&turn);
@@ -101,15 +103,20 @@ void TopicReconciler::Begin(Turn& turn) {
   Expire(removed_, Now());
   TopicInputs& inputs = turn.inputs;
   DropDoomed(inputs.topics);
-  const bool other_cluster =
-      inputs.cluster.state != cluster_.state || inputs.cluster.bootstrap != cluster_.bootstrap;
+  const auto decisive = [](const KafkaCluster& c) {
+    return std::tie(c.state, c.bootstrap, c.brokers, c.ready_brokers, c.default_replicas);
+  };
+  const bool other_cluster = decisive(inputs.cluster) != decisive(cluster_);
   cluster_ = inputs.cluster;
   UseCluster(inputs.cluster);
   turn.resync_interval = LookInterval(options_.resync_interval, inputs.of_all);
   turn.slice = static_cast<size_t>(static_cast<double>(options_.slice) *
                                    absl::FDivDuration(turn.resync_interval, options_.resync_interval));
   turn.whole = other_cluster || Now() >= next_resync_ || unreachable_since_.has_value();
-  const std::vector<const TopicResource*> rivals = FindRivals(inputs.topics);
+  // The first Topic to claim an unmanaged topic gets it, so older Topics go first.
+  std::stable_sort(inputs.topics.begin(), inputs.topics.end(), [](const TopicRef& a, const TopicRef& b) {
+    return a->meta.creation_time_ms < b->meta.creation_time_ms;
+  });
   const size_t n = inputs.topics.size();
   for (size_t i = 0; i < n; ++i) {
     const TopicResource& resource = *inputs.topics[i];
@@ -127,12 +134,10 @@ void TopicReconciler::Begin(Turn& turn) {
       record.retry_at = *record.acted_at + kHeardOf;
       continue;
     }
-    const std::string rival = rivals[i] == nullptr ? std::string() : rivals[i]->meta.uid;
-    if (record.rival != rival || record.generation != resource.meta.generation) {
+    if (record.generation != resource.meta.generation) {
       record.settled = false;
       record.retry_at = {};
     }
-    record.rival = rival;
     record.generation = resource.meta.generation;
     if (record.settled && resource.spec.autoscaling && inputs.scaling) {
       const api::TopicStatus& status = record.status ? *record.status : resource.status;
@@ -141,7 +146,7 @@ void TopicReconciler::Begin(Turn& turn) {
     const bool due = !record.settled && record.retry_at <= Now();
     if (!due && !(turn.whole && record.settled)) continue;
     const size_t place = (i + n - slice_begin_ % std::max<size_t>(n, 1)) % n;
-    turn.candidates.push_back({&inputs.topics[i], &record, rivals[i], turn.whole && place < turn.slice});
+    turn.candidates.push_back({&inputs.topics[i], &record, turn.whole && place < turn.slice, std::nullopt});
   }
   ForgetVanished(turn);
 }
@@ -180,12 +185,13 @@ void TopicReconciler::CatchUp(Record& record, const TopicResource& resource) con
     record.retry_at = {};
   }
   record.retained = IsRetained(record, resource);
-  if (!resource.status.topic_id.empty()) record.named_at = Now();
+  if (!record.status && !resource.status.topic_id.empty()) record.named_at = Now();
 }
 
 bool TopicReconciler::IsRetained(const Record& record, const TopicResource& resource) {
   const api::TopicStatus& status = record.status ? *record.status : resource.status;
-  return resource.spec.deletion_policy == api::DeletionPolicy::kRetain && !status.topic_id.empty();
+  return EffectiveDeletionPolicy(resource.spec, status) == api::DeletionPolicy::kRetain &&
+         !status.topic_id.empty();
 }
 
 // Informers rarely go back in time, but they do when they list again from another server.
@@ -223,7 +229,7 @@ void TopicReconciler::TellRetained(const k8s::ObjectName& name, Record& record) 
   meta.name = name;
   meta.uid = record.uid;
   events_.Normal(k8s::kTopics, meta, "TopicRetained", "Retain",
-                 "The Topic is deleted, its topic stays as spec.deletionPolicy says.");
+                 "The Topic was deleted. Its Kafka topic and the records were retained.");
 }
 
 void TopicReconciler::UseCluster(const KafkaCluster& cluster) {
@@ -245,15 +251,41 @@ env::Task<Status> TopicReconciler::Look(Turn* turn) {
   if (kafka_ == nullptr) {
     co_return MakeStatus(StatusCode::kInvalidArgument, "'{}' names no server", bootstrap_);
   }
+  auto cluster = co_await kafka_->cluster_admin.DescribeCluster();
+  if (!cluster.ok()) co_return cluster.status();
+  turn->sight.cluster = *std::move(cluster);
   Status seen;
   if (turn->whole || turn->candidates.size() > kMostNamed) {
     seen = co_await LookAtAll(turn);
   } else {
     seen = co_await LookAtNamed(turn);
   }
-  if (seen.ok()) seen = co_await LookAtReplication(turn);
   if (!seen.ok()) co_return seen;
-  co_return co_await LookAtConfigs(turn);
+  ResolveOwners(*turn);
+  seen = co_await LookAtConfigs(turn);
+  if (!seen.ok()) co_return seen;
+  if (NeedsBrokerConfig(*turn)) co_await brokers_.RefreshConfig(&kafka_->cluster_admin, &turn->sight.cluster);
+  brokers_.Describe(turn->sight.cluster, Now(), turn->world);
+  co_return co_await LookAtReplication(turn);
+}
+
+void TopicReconciler::ResolveOwners(Turn& turn) {
+  for (Candidate& candidate : turn.candidates) {
+    const TopicResource& resource = **candidate.resource;
+    if (!resource.faults.empty() && !resource.meta.deleting()) continue;
+    const auto topic = turn.sight.topics.find(resource.KafkaName());
+    const std::string topic_id = topic == turn.sight.topics.end() ? "" : ToString(topic->second.id);
+    candidate.ownership = owners_.Claim(resource, turn.sight.cluster.cluster_id, topic_id);
+  }
+}
+
+bool TopicReconciler::NeedsBrokerConfig(const Turn& turn) const {
+  return std::any_of(turn.candidates.begin(), turn.candidates.end(), [&](const Candidate& candidate) {
+    const TopicResource& resource = **candidate.resource;
+    if (cluster_.foreign && !resource.spec.replicas && (turn.whole || !brokers_.has_config())) return true;
+    const auto configs = turn.sight.configs.find(resource.KafkaName());
+    return configs != turn.sight.configs.end() && OmitsRetention(resource.spec.config, configs->second);
+  });
 }
 
 env::Task<Status> TopicReconciler::LookAtReplication(Turn* turn) {
@@ -261,8 +293,8 @@ env::Task<Status> TopicReconciler::LookAtReplication(Turn* turn) {
     const TopicResource& resource = **candidate.resource;
     const auto topic = turn->sight.topics.find(resource.KafkaName());
     const api::TopicStatus& status = candidate.record->status ? *candidate.record->status : resource.status;
-    return candidate.rival == nullptr && topic != turn->sight.topics.end() &&
-           NeedsReplication(resource, status, &topic->second);
+    return candidate.owns_topic() && topic != turn->sight.topics.end() &&
+           NeedsReplication(resource, status, topic->second, turn->world);
   };
   const bool needed = std::any_of(turn->candidates.begin(), turn->candidates.end(), needs);
   std::optional<std::map<std::string, std::string>> defaults;
@@ -274,15 +306,13 @@ env::Task<Status> TopicReconciler::LookAtReplication(Turn* turn) {
     throttled_ = defaults && IsTopicThrottle(*defaults);
   }
   if (!needed && !throttled_) co_return OkStatus();
-  const auto cluster = co_await kafka_->cluster_admin.DescribeCluster();
-  if (!cluster.ok()) co_return cluster.status();
   const auto reassignments = co_await kafka_->cluster_admin.ListReassignments();
   if (!reassignments.ok()) co_return reassignments.status();
   const auto topics = co_await kafka_->admin.ListTopics();
   if (!topics.ok()) co_return topics.status();
   const kafka::client::LogDirs dirs = co_await kafka_->admin.DescribeLogDirs();
-  turn->sight.topology = TopologyOf(*cluster, *topics, *reassignments, {}, dirs);
-  turn->sight.replication = SeeReplication(turn->sight.topology);
+  turn->sight.topology = TopologyOf(turn->sight.cluster, *topics, *reassignments, {}, dirs);
+  turn->sight.replication = SeeReplication(turn->sight.topology, dirs);
   if (cluster_.foreign) co_await AddThrottledTopics(kafka_->cluster_admin, &turn->sight.topology);
   turn->sight.topology.broker_defaults = std::move(defaults);
   co_return OkStatus();
@@ -327,7 +357,7 @@ env::Task<Status> TopicReconciler::LookAtConfigs(Turn* turn) {
   for (const Candidate& candidate : turn->candidates) {
     const TopicResource& resource = **candidate.resource;
     const auto topic = turn->sight.topics.find(resource.KafkaName());
-    if (topic == turn->sight.topics.end() || candidate.rival != nullptr) continue;
+    if (topic == turn->sight.topics.end() || !candidate.owns_topic()) continue;
     const api::TopicStatus& status = candidate.record->status ? *candidate.record->status : resource.status;
     if (NeedsConfigs(resource, status, &topic->second)) {
       if (needed.size() < kMostOfTurn) needed.push_back(resource.KafkaName());
@@ -355,13 +385,14 @@ bool TopicReconciler::FillInput(const Turn& turn, const Candidate& candidate, To
   input.status = record.status ? &*record.status : &resource.status;
   input.finalizer = record.finalizer.value_or(resource.meta.HasFinalizer(kTopicFinalizer));
   input.deletion_seen_ms = record.deletion_seen_ms;
-  input.rival = candidate.rival;
   input.creation_unclear = record.creation_unclear;
   if (turn.inputs.namespace_terminating) {
     input.namespace_terminating = turn.inputs.namespace_terminating(resource.meta.name.ns);
   }
   if (turn.world.cluster.state != KafkaCluster::State::kReady || !turn.world.reached.ok()) return true;
-  if (turn.sight.unknown.contains(name)) return false;
+  if (!resource.faults.empty() && !resource.meta.deleting()) return true;
+  if (turn.sight.unknown.contains(name) || !candidate.ownership) return false;
+  input.ownership = *candidate.ownership;
   if (const auto topic = turn.sight.topics.find(name); topic != turn.sight.topics.end()) {
     input.topic = &topic->second;
   }
@@ -373,7 +404,7 @@ bool TopicReconciler::FillInput(const Turn& turn, const Candidate& candidate, To
   }
   if (resource.spec.autoscaling && turn.inputs.scaling) input.scaling = turn.inputs.scaling(name);
   if (candidate.in_slice && turn.inputs.measures) input.measures = turn.inputs.measures(name);
-  return input.configs != nullptr || input.rival != nullptr ||
+  return input.configs != nullptr || !candidate.owns_topic() ||
          !NeedsConfigs(resource, *input.status, input.topic);
 }
 
@@ -390,6 +421,7 @@ void TopicReconciler::Decide(Turn& turn) {
       continue;
     }
     item.decision = DecideTopic(item.input, turn.world);
+    if (item.decision.release_claim) owners_.Release(**candidate.resource);
     item.resource = *candidate.resource;
     item.record = candidate.record;
     const bool idle = !item.decision.acts() && !item.decision.again && item.decision.events.empty() &&

@@ -1,7 +1,7 @@
 // Keeps the topics of one Kafka cluster as its Topics ask for, all of them together: one look at the cluster
 // for all, actions in batches, statuses written only where they changed.
 //
-//   TopicReconciler topics(env, executor, api, events, options);
+//   TopicReconciler topics(env, executor, api, events, owners, options);
 //   absl::Duration again = co_await topics.RunOnce(std::move(inputs));   // from the controller's loop
 //
 // A turn acts on what it is shown. The Topics that it is shown may be older than what it wrote itself: it
@@ -27,6 +27,7 @@
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/event_sink.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
+#include "operator/reconcile/topic/topic_brokers.h"
 #include "operator/reconcile/topic/topic_plan.h"
 
 namespace dohle::reconcile {
@@ -59,7 +60,7 @@ class TopicReconciler {
  public:
   // All outlive it.
   TopicReconciler(env::Env& env, env::Executor& executor, k8s::Client& api, EventSink& events,
-                  TopicReconcilerOptions options);
+                  TopicOwners& owners, TopicReconcilerOptions options);
   ~TopicReconciler();
 
   // One turn. Returns after how long the next is due though nothing changes.
@@ -83,7 +84,6 @@ class TopicReconciler {
     std::string uid;
     bool settled = false;  // nothing to do until it changes
     int64_t generation = 0;
-    std::string rival;  // uid of the one that has the topic
     bool creation_unclear = false;
     bool doomed = false;  // it was seen being deleted: whatever older copies say, it is
     int64_t deletion_seen_ms = 0;
@@ -106,8 +106,11 @@ class TopicReconciler {
   struct Candidate {
     const TopicRef* resource = nullptr;
     Record* record = nullptr;
-    const TopicResource* rival = nullptr;
     bool in_slice = false;
+    // Unset if the cluster was not observed, or if the Topic must not compete for its topic.
+    std::optional<TopicOwnership> ownership;
+
+    bool owns_topic() const { return ownership && !ownership->other_owner; }
   };
   using Candidates = std::vector<Candidate>;
   // One that there is something to do for.
@@ -121,6 +124,7 @@ class TopicReconciler {
   using Items = std::vector<Item>;
   // What Kafka says in this turn.
   struct Sight {
+    kafka::client::ClusterDescription cluster;
     StringMap<ObservedTopic> topics;
     StringSet unknown;  // no answer about these
     StringMap<kafka::client::TopicConfigs> configs;
@@ -154,6 +158,10 @@ class TopicReconciler {
   env::Task<Status> LookAtAll(Turn* turn);
   env::Task<Status> LookAtNamed(Turn* turn);
   env::Task<Status> LookAtConfigs(Turn* turn);
+  // Returns true if a decision of this turn depends on the brokers' defaults.
+  bool NeedsBrokerConfig(const Turn& turn) const;
+  // Determines which candidates manage their topics.
+  void ResolveOwners(Turn& turn);
   // Where all replicas are, if some topic hasn't as many as asked for, or a throttle is to be looked after.
   env::Task<Status> LookAtReplication(Turn* turn);
   void Decide(Turn& turn);
@@ -188,6 +196,7 @@ class TopicReconciler {
   env::Executor& executor_;
   k8s::Client& api_;
   EventSink& events_;
+  TopicOwners& owners_;
   const TopicReconcilerOptions options_;
   std::string bootstrap_;  // of kafka_
   std::shared_ptr<KafkaClient> kafka_;
@@ -196,6 +205,7 @@ class TopicReconciler {
   absl::flat_hash_map<TopicId, env::MonotonicTime> removed_;     // topics that were deleted here, likewise
   StringMap<ObservedTopic> topics_;
   KafkaCluster cluster_;
+  TopicBrokers brokers_;
   std::optional<env::MonotonicTime> unreachable_since_;
   env::MonotonicTime next_resync_;
   bool throttled_ = false;  // the cluster has a throttle that was set here, or may have

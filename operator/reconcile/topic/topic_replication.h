@@ -1,13 +1,14 @@
-// How many replicas topics have, and what is to be moved so that they have as many as asked for. Pure.
+// Compares the replication factor of topics with their targets, and plans the reassignments that close the
+// gap. All functions are pure.
 //
-// Replicas are added on the brokers that have the fewest, in other racks than the topic's others where there
-// are any, and dropped where they are missed least: those that aren't in sync first, never the leader's
-// (balancing/balance_plan.h). What is under way is read from the cluster, so that whoever comes next goes on
-// with it.
+// New replicas go to the brokers that have the fewest, in other racks than the existing replicas if possible.
+// Replicas that are out of sync are dropped first, and the leader never is (balancing/balance_plan.h).
+// Reassignments in progress are read from the cluster, so a restarted operator continues them.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -21,44 +22,67 @@
 namespace dohle::reconcile {
 
 namespace topic_reason {
-inline constexpr std::string_view kMoreReplicas = "MoreReplicasThanAsked";  // Ready all the same
+inline constexpr std::string_view kMoreReplicas = "MoreReplicasThanAsked";
 inline constexpr std::string_view kReplicasChanging = "ReplicasChanging";
 inline constexpr std::string_view kTooFewBrokers = "TooFewBrokers";
 inline constexpr std::string_view kReplicasBlocked = "ReplicasBlocked";
+inline constexpr std::string_view kWaitingForBrokers = "WaitingForBrokers";
 }  // namespace topic_reason
 
-// Of one topic.
+// The observed replication of one topic.
 struct ReplicationSight {
-  int32_t brokers = 0;             // that take replicas, of the whole cluster
-  int32_t fewest = 0, most = 0;    // replicas of a partition; without those that are on their way
-  std::vector<int32_t> ends_with;  // replicas, of the partitions that don't get more, when all has been moved
-
+  int32_t brokers = 0;           // The brokers of the cluster that accept new replicas.
+  int32_t fewest = 0, most = 0;  // Replicas of a partition, not counting those that are still being copied.
+  // For each partition that is not gaining replicas, the number that it has after its reassignment.
+  std::vector<int32_t> ends_with;
   int32_t partitions = 0;
+  int64_t copy_bytes = 0;    // The size of one complete copy of the topic.
+  int64_t stored_bytes = 0;  // The size of all replicas, including incomplete ones.
 
   int32_t Having(int32_t replicas) const {
     return static_cast<int32_t>(std::count(ends_with.begin(), ends_with.end(), replicas));
   }
 };
 
-StringMap<ReplicationSight> SeeReplication(const Topology& topology);
+// Returns the replication of every topic by name. `dirs` supplies stored_bytes.
+StringMap<ReplicationSight> SeeReplication(const Topology& topology, const kafka::client::LogDirs& dirs = {});
+
+struct ReplicaTarget {
+  int32_t replicas = 1;
+  bool is_minimum = false;  // If true, partitions that have more replicas keep them.
+};
+
+struct ReplicationRequest {
+  ReplicaTarget target;
+  bool reduction_requested = false;  // The user lowered spec.replicas, so surplus replicas may be dropped.
+  int32_t desired_brokers = 0;       // The Cluster's spec.brokers, or 0 for a cluster that others run.
+  bool brokers_arriving = false;     // More brokers are expected to register within seconds.
+  int64_t elapsed_ms = 0;            // How long the current change has been running.
+};
 
 struct ReplicationVerdict {
-  std::string_view reason;  // of the condition Ready; "": there are as many as asked for
+  std::string_view reason;  // The reason of the Ready condition. Empty if the target is met.
   std::string message;
+  std::optional<ReplicaTarget> change;  // Set if replicas are to be added or dropped now.
 };
-// `fewer_asked`: that some are dropped was asked; else those that there are too many stay.
-ReplicationVerdict JudgeReplication(const std::string& topic, int32_t wanted, const ReplicationSight& sight,
-                                    bool fewer_asked);
+
+// Decides whether the replicas of `topic` must change, and describes the state for the user. A minimum that
+// exceeds the number of brokers is met as far as possible, unless more brokers are arriving.
+ReplicationVerdict JudgeReplication(const std::string& topic, const ReplicationRequest& request,
+                                    const ReplicationSight& sight);
+
+// Returns "1 replica" or "3 replicas" for the noun "replica".
+std::string CountOf(int64_t count, std::string_view noun);
 
 struct ReplicationStep {
-  std::vector<kafka::client::Reassignment> moves;  // to be begun now
-  std::set<std::string> copied;                    // topics of which they copy replicas
-  std::string refusal;  // why nothing can be begun though something is asked for; a sentence, or ""
+  std::vector<kafka::client::Reassignment> moves;  // The reassignments to start now.
+  std::set<std::string> copied;                    // The topics whose data these reassignments copy.
+  std::string refusal;  // Explains why no reassignment can start although one is needed. Otherwise empty.
 };
 
-// `wanted`: replicas of each partition, by topic.
-ReplicationStep PlanReplication(const Topology& topology, const StringMap<int32_t>& wanted);
-// What of it may be begun while nothing may be copied.
+// Returns the next reassignments towards the targets in `wanted`, which is keyed by topic name.
+ReplicationStep PlanReplication(const Topology& observed, const StringMap<ReplicaTarget>& wanted);
+// Returns the part of `step` that may start while copying is not allowed.
 ReplicationStep WithoutCopies(ReplicationStep step);
 
 }  // namespace dohle::reconcile

@@ -8,7 +8,9 @@
 namespace dohle::reconcile {
 namespace {
 
-std::string Plan(const std::string& scene, const StringMap<int32_t>& wanted) {
+std::string Plan(const std::string& scene, const StringMap<int32_t>& factors, bool is_minimum = false) {
+  StringMap<ReplicaTarget> wanted;
+  for (const auto& [topic, replicas] : factors) wanted[topic] = {replicas, is_minimum};
   const ReplicationStep step = PlanReplication(TopologyText(scene).topology, wanted);
   std::string text;
   for (const auto& move : step.moves) {
@@ -22,7 +24,7 @@ std::string Plan(const std::string& scene, const StringMap<int32_t>& wanted) {
 TEST(TopicReplicationTest, WithoutAThrottleNothingIsBegunThatCopies) {
   constexpr char kTwo[] =
       "broker 0\nbroker 1\ntopic more\nmore-0 0 bytes=1G\ntopic less\nless-0 0,1 bytes=1G\n";
-  const ReplicationStep step = PlanReplication(TopologyText(kTwo).topology, {{"more", 2}, {"less", 1}});
+  const ReplicationStep step = PlanReplication(TopologyText(kTwo).topology, {{"more", {2}}, {"less", {1}}});
   EXPECT_EQ(step.copied, std::set<std::string>{"more"});
   EXPECT_EQ(step.moves.size(), 2U);
   const ReplicationStep rest = WithoutCopies(step);
@@ -63,9 +65,28 @@ TEST(TopicReplicationTest, WhatIsUnderWayIsTakenFurtherOrBack) {
           TopologyText("broker 0\nbroker 1\nbroker 2\ntopic t\nt-0 0,2,1 adding=2 removing=1\n").topology)
           .at("t");
   EXPECT_EQ(moved.fewest, 2);
-  EXPECT_EQ(JudgeReplication("t", 2, moved, false).reason, "");
+  EXPECT_EQ(JudgeReplication("t", {.target = {2}}, moved).reason, "");
   // Nobody wants it any more: what is under way is called off.
   EXPECT_EQ(Plan("broker 0\nbroker 1\ntopic t\nt-0 0,1 adding=1 isr=0\n", {{"t", 1}}), "t-0 ->\n");
+}
+
+TEST(TopicReplicationTest, AMinimumNeitherDropsReplicasNorCancelsCopies) {
+  constexpr char kUneven[] =
+      "broker 0\nbroker 1\nbroker 2\ntopic t\nt-0 0,1,2\nt-1 0,1,2 adding=1,2 isr=0\nt-2 2\n";
+  EXPECT_EQ(Plan(kUneven, {{"t", 2}}, true), "t-2 -> 2 0\n");
+}
+
+TEST(TopicReplicationTest, ProgressShowsTheRemainingBytesAndAnEstimate) {
+  constexpr int64_t kGiB = int64_t{1} << 30;
+  const ReplicationSight sight = {.brokers = 3,
+                                  .fewest = 1,
+                                  .most = 3,
+                                  .ends_with = {3, 1},
+                                  .partitions = 4,
+                                  .copy_bytes = 2 * kGiB,
+                                  .stored_bytes = 3 * kGiB};
+  EXPECT_EQ(JudgeReplication("t", {.target = {3}, .elapsed_ms = 10'000}, sight).message,
+            "Changing topic t to 3 replicas: 3 of 4 partitions and 3.0 GiB left, about 30 s.");
 }
 
 TEST(TopicReplicationTest, ShrinksToTheLeaderAndThoseInSync) {

@@ -5,16 +5,18 @@
 namespace dohle::reconcile {
 namespace {
 
-namespace reason = autoscaling::partition_reason;
+namespace scaling_reason = autoscaling::partition_reason;
 
-bool IsGrowth(const std::string& why) { return why == reason::kBytes || why == reason::kLag; }
-bool IsCalm(const std::string& why) { return why == reason::kWithin || why == reason::kNoData; }
+bool IsGrowth(const std::string& why) { return why == scaling_reason::kBytes || why == scaling_reason::kLag; }
+bool IsCalm(const std::string& why) {
+  return why == scaling_reason::kWithin || why == scaling_reason::kNoData;
+}
 
 }  // namespace
 
 int32_t PartitionsAskedFor(const api::TopicSpec& spec, const std::optional<TopicScaling>& scaling) {
-  if (!spec.autoscaling || !scaling) return spec.partitions;
-  return std::max(spec.partitions, std::min(scaling->partitions, spec.autoscaling->max_partitions));
+  if (!spec.autoscaling || !scaling) return spec.MinPartitions();
+  return std::max(spec.MinPartitions(), std::min(scaling->partitions, spec.autoscaling->max_partitions));
 }
 
 std::optional<api::AutoscalingStatus> ScalingStatus(const api::TopicSpec& spec,
@@ -23,13 +25,13 @@ std::optional<api::AutoscalingStatus> ScalingStatus(const api::TopicSpec& spec,
                                                     int64_t now_ms) {
   if (!spec.autoscaling) return std::nullopt;
   // Just after a start nothing is known.
-  if (!scaling || scaling->decision.reason == reason::kNoData) return stored;
+  if (!scaling || scaling->decision.reason == scaling_reason::kNoData) return stored;
   const autoscaling::PartitionDecision& decision = scaling->decision;
   if (stored) {
     const bool same = stored->reason == decision.reason && stored->wanted == decision.wanted;
     // After a growth its reason says more than that all is well.
-    const bool says_less =
-        decision.reason == reason::kWithin && IsGrowth(stored->reason) && stored->wanted == decision.wanted;
+    const bool says_less = decision.reason == scaling_reason::kWithin && IsGrowth(stored->reason) &&
+                           stored->wanted == decision.wanted;
     if (same || says_less) return stored;
   }
   api::AutoscalingStatus status;

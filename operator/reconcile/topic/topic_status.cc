@@ -1,4 +1,4 @@
-// When a status is news.
+// Interprets and compares the statuses of Topics.
 #include <algorithm>
 #include <cmath>
 
@@ -13,6 +13,13 @@ bool BeyondATenth(double a, double b) {
 
 }  // namespace
 
+api::DeletionPolicy EffectiveDeletionPolicy(const api::TopicSpec& spec, const api::TopicStatus& status) {
+  if (spec.deletion_policy) return *spec.deletion_policy;
+  const bool deletes =
+      status.origin == api::TopicOrigin::kCreated && status.deletion_policy != api::DeletionPolicy::kRetain;
+  return deletes ? api::DeletionPolicy::kDelete : api::DeletionPolicy::kRetain;
+}
+
 bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {
   const auto same_condition = [](const api::Condition& x, const api::Condition& y) {
     return x.type == y.type && x.status == y.status && x.reason == y.reason && x.message == y.message &&
@@ -22,6 +29,10 @@ bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {
       a.topic_id != b.topic_id || a.partitions != b.partitions || a.replicas != b.replicas ||
       !std::equal(a.conditions.begin(), a.conditions.end(), b.conditions.begin(), b.conditions.end(),
                   same_condition)) {
+    return false;
+  }
+  if (a.cluster_id != b.cluster_id || a.origin != b.origin || a.deletion_policy != b.deletion_policy ||
+      a.kept_config != b.kept_config) {
     return false;
   }
   if (BeyondATenth(static_cast<double>(a.bytes), static_cast<double>(b.bytes)) ||

@@ -28,16 +28,7 @@ env::Task<void> TopicReconciler::AddFinalizer(Item* item) {
 
 env::Task<Status> TopicReconciler::SetFinalizer(Item* item, bool present) {
   const k8s::ObjectMeta& meta = item->resource->meta;
-  k8s::Json finalizers = k8s::Json::array();
-  for (const std::string& finalizer : meta.finalizers) {
-    if (finalizer != kTopicFinalizer) finalizers.push_back(finalizer);
-  }
-  if (present) finalizers.push_back(kTopicFinalizer);
-  // The list is replaced as a whole: only if it is still the one that we know.
-  k8s::Json patch = {{"metadata",
-                      {{"uid", meta.uid},
-                       {"resourceVersion", meta.resource_version},
-                       {"finalizers", std::move(finalizers)}}}};
+  k8s::Json patch = TopicFinalizerPatch(meta, present);
   k8s::ObjectName name = meta.name;
   StatusOr<k8s::Json> patched =
       co_await api_.MergePatch(k8s::kTopics, std::move(name), std::move(patch), k8s::Subresource::kNone);

@@ -1,0 +1,152 @@
+#include "operator/reconcile/topic/topic_config.h"
+
+#include <algorithm>
+#include <cmath>
+#include <limits>
+#include <set>
+
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
+
+namespace dohle::reconcile {
+namespace {
+
+constexpr const char* kDefaultReplicationFactorKey = "default.replication.factor";
+constexpr std::string_view kCleanupPolicyKey = "cleanup.policy";
+// Tiered storage has no broker default. Turning it off deletes the remote segments or is refused.
+constexpr std::string_view kRemoteStorageKey = "remote.storage.enable";
+
+// A topic property that decides when records are deleted, and a broker property that supplies its default.
+struct RetentionProperty {
+  std::string_view topic_key;
+  const char* broker_key;
+  int64_t factor = 1;  // Converts the broker property to the unit of the topic property.
+};
+
+// If several rows have the same topic property, the first one with a value takes effect.
+constexpr RetentionProperty kRetentionProperties[] = {
+    {kCleanupPolicyKey, "log.cleanup.policy"},
+    {"retention.ms", "log.retention.ms"},
+    {"retention.ms", "log.retention.minutes", 60'000},
+    {"retention.ms", "log.retention.hours", 3'600'000},
+    {"retention.bytes", "log.retention.bytes"},
+    {"delete.retention.ms", "log.cleaner.delete.retention.ms"},
+    {"min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms"},
+    {"max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"},
+};
+
+bool IsRetentionKey(std::string_view key) {
+  return std::any_of(std::begin(kRetentionProperties), std::end(kRetentionProperties),
+                     [&](const RetentionProperty& property) { return property.topic_key == key; });
+}
+
+// The code that throttles reassignments owns these properties.
+bool IsThrottleKey(std::string_view key) {
+  return key == "follower.replication.throttled.replicas" || key == "leader.replication.throttled.replicas";
+}
+
+bool HasConfigKey(const api::StringPairs& config, std::string_view key) {
+  return std::any_of(config.begin(), config.end(), [&](const auto& pair) { return pair.first == key; });
+}
+
+// Removes the differences in spelling that Kafka ignores.
+std::string NormalizeConfigValue(std::string_view value) {
+  std::string normal;
+  for (const char c : value) {
+    if (c != ' ' && c != '\t') normal += c;
+  }
+  if (absl::EqualsIgnoreCase(normal, "true")) return "true";
+  if (absl::EqualsIgnoreCase(normal, "false")) return "false";
+  return normal;
+}
+
+std::set<std::string> ParseCleanupPolicies(std::string_view value) {
+  const std::string normal = NormalizeConfigValue(value);
+  return absl::StrSplit(normal, ',', absl::SkipEmpty());
+}
+
+// A negative limit means "unlimited".
+std::optional<int64_t> ParseRetentionLimit(const std::string& value) {
+  int64_t limit = 0;
+  if (!absl::SimpleAtoi(value, &limit)) return std::nullopt;
+  return limit < 0 ? std::numeric_limits<int64_t>::max() : limit;
+}
+
+bool RemovalMayDeleteRecords(const std::string& key, const std::string& value,
+                             const kafka::client::TopicConfigs& inherited) {
+  if (key == kRemoteStorageKey) return SameConfigValue(value, "true");
+  if (!IsRetentionKey(key)) return false;
+  const auto fallback = inherited.find(key);
+  if (fallback == inherited.end()) return true;
+  if (key == kCleanupPolicyKey) {
+    // Each policy deletes records that the other one keeps, so the default must not add a policy.
+    const std::set<std::string> present = ParseCleanupPolicies(value);
+    const std::set<std::string> next = ParseCleanupPolicies(fallback->second);
+    return !std::includes(present.begin(), present.end(), next.begin(), next.end());
+  }
+  const std::optional<int64_t> present = ParseRetentionLimit(value);
+  const std::optional<int64_t> next = ParseRetentionLimit(fallback->second);
+  return !present || !next || *next < *present;
+}
+
+}  // namespace
+
+std::vector<std::string> BrokerConfigKeys() {
+  std::vector<std::string> keys = {kDefaultReplicationFactorKey};
+  for (const RetentionProperty& property : kRetentionProperties) keys.emplace_back(property.broker_key);
+  return keys;
+}
+
+int32_t DefaultReplicationFactor(const BrokerConfig& broker) {
+  const auto value = broker.find(kDefaultReplicationFactorKey);
+  int32_t replicas = 0;
+  return value != broker.end() && absl::SimpleAtoi(value->second, &replicas) ? std::max(replicas, 0) : 0;
+}
+
+kafka::client::TopicConfigs InheritedRetention(const BrokerConfig& broker) {
+  kafka::client::TopicConfigs inherited;
+  for (const RetentionProperty& property : kRetentionProperties) {
+    const auto value = broker.find(property.broker_key);
+    if (value == broker.end()) continue;
+    int32_t count = 0;  // Kafka's minutes and hours have 32 bits, so the product cannot overflow.
+    const bool converts = property.factor != 1 && absl::SimpleAtoi(value->second, &count) && count >= 0;
+    inherited.emplace(property.topic_key, converts ? std::to_string(count * property.factor) : value->second);
+  }
+  return inherited;
+}
+
+bool OmitsRetention(const api::StringPairs& wanted, const kafka::client::TopicConfigs& overrides) {
+  return std::any_of(overrides.begin(), overrides.end(), [&](const auto& pair) {
+    return IsRetentionKey(pair.first) && !HasConfigKey(wanted, pair.first);
+  });
+}
+
+TopicConfigPlan PlanTopicConfig(const api::StringPairs& wanted, const kafka::client::TopicConfigs& overrides,
+                                const kafka::client::TopicConfigs& inherited) {
+  TopicConfigPlan plan;
+  for (const auto& [key, value] : wanted) {
+    const auto it = overrides.find(key);
+    if (it == overrides.end() || !SameConfigValue(it->second, value)) plan.changes.emplace_back(key, value);
+  }
+  for (const auto& [key, value] : overrides) {
+    if (HasConfigKey(wanted, key) || IsThrottleKey(key)) continue;
+    if (RemovalMayDeleteRecords(key, value, inherited)) {
+      plan.kept.emplace_back(key, value);
+    } else {
+      plan.changes.emplace_back(key, std::nullopt);
+    }
+  }
+  return plan;
+}
+
+bool SameConfigValue(std::string_view a, std::string_view b) {
+  if (a == b) return true;
+  const std::string x = NormalizeConfigValue(a), y = NormalizeConfigValue(b);
+  double p = 0, q = 0;
+  // Above 2^53, two different integers can convert to the same double.
+  constexpr double kExact = 9e15;
+  return x == y || (absl::SimpleAtod(x, &p) && absl::SimpleAtod(y, &q) && p == q && std::abs(p) < kExact);
+}
+
+}  // namespace dohle::reconcile
