@@ -18,6 +18,7 @@
 #include "broker/server/limits.h"
 #include "broker/server/live_config.h"
 #include "broker/server/services.h"
+#include "broker/server/topic_metrics.h"
 #include "lib/env/env.h"
 
 namespace dohle::server {
@@ -106,6 +107,10 @@ env::Task<std::vector<PartitionSample>> BrokerMetricsSource::CollectPartitions(s
     sample.high_watermark = summary.high_watermark.value();
     sample.last_stable_offset = summary.last_stable_offset.value();
     sample.segments = static_cast<int32_t>(summary.segment_count);
+    if (const PartitionTraffic* traffic = TopicMetricsTable::TrafficOf(*partitions_[i])) {
+      sample.bytes_in = traffic->bytes_in.load(std::memory_order_relaxed);
+      sample.bytes_out = traffic->bytes_out.load(std::memory_order_relaxed);
+    }
     sample.is_leader = summary.leader;
     sample.offline = summary.offline;
     sample.producer_ids = static_cast<int32_t>(summary.producer_ids);

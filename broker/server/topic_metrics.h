@@ -4,6 +4,8 @@
 // Any thread.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <string_view>
@@ -13,6 +15,12 @@
 #include "lib/base/string_map.h"
 
 namespace dohle::server {
+
+// The bytes that clients have written to one partition and read from it on this broker. The operator balances
+// brokers by these counters.
+struct PartitionTraffic {
+  std::atomic<uint64_t> bytes_in{0}, bytes_out{0};
+};
 
 class TopicMetricsTable {
  public:
@@ -27,11 +35,19 @@ class TopicMetricsTable {
     return Attach(partition);
   }
 
+  // Returns the partition's own counters, or null until Of() has been called for it. They live as long as the
+  // partition.
+  static PartitionTraffic* TrafficOf(const replica::Partition& partition) {
+    const replica::Attachment* there = partition.attachment();
+    return there == nullptr ? nullptr : &static_cast<const Kept*>(there)->traffic;
+  }
+
   const ServerMetrics& server() const { return server_; }
 
  private:
   struct Kept : replica::Attachment {
     std::shared_ptr<const TopicMetrics> metrics;
+    mutable PartitionTraffic traffic;
   };
   const TopicMetrics& Attach(replica::Partition& partition);
   std::shared_ptr<const TopicMetrics> OfTopic(std::string_view topic);

@@ -41,17 +41,19 @@ Topology Make(const Size& size, int filled, bool anywhere, bool skewed) {
     topology.brokers.push_back(broker);
   }
   std::lognormal_distribution<double> spread(0, skewed ? 1.5 : 0.1);
+  ClientTraffic traffic;
   for (int p = 0; p < size.partitions; ++p) {
     if (p % kPartitionsPerTopic == 0) {
       TopicPlace topic;
       topic.name = fmt::format("topic-{}", topology.topics.size());
-      topic.bytes_in_per_second = 1e6 * spread(random);
-      topic.bytes_out_per_second = 2e6 * spread(random);
+      traffic.in_bytes_per_second = 1e6 * spread(random) / kPartitionsPerTopic;
+      traffic.out_bytes_per_second = 2e6 * spread(random) / kPartitionsPerTopic;
       topology.topics.push_back(topic);
     }
     PartitionPlace partition;
     partition.topic = static_cast<uint32_t>(topology.topics.size() - 1);
     partition.index = p % kPartitionsPerTopic;
+    partition.steady_traffic = traffic;
     partition.bytes = static_cast<int64_t>(kMeanBytes * spread(random));
     const int first = anywhere ? static_cast<int>(random() % static_cast<uint64_t>(filled)) : p % filled;
     for (int i = 0; i < kReplicas; ++i) partition.replicas.push_back(NodeId((first + i) % filled));

@@ -370,6 +370,7 @@ void Count(const RequestContext& context, const Item& item, const FetchReader& r
     }
   } else if (bytes > 0) {
     topic.BytesOut(bytes);
+    TopicMetricsTable::TrafficOf(*item.partition)->bytes_out.fetch_add(bytes, std::memory_order_relaxed);
   }
   // Being asked in vain after leaders and offsets moved is everyday life, as for Kafka.
   if (item.fetched.problem == FetchProblem::kStorage) topic.FailedFetchRequest();

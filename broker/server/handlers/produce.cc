@@ -164,6 +164,7 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
   if (!result.committed) *to = {end, result.leader_epoch};
   if (!result.duplicate) {
     topic.BytesIn(result.bytes);
+    TopicMetricsTable::TrafficOf(*partition)->bytes_in.fetch_add(result.bytes, std::memory_order_relaxed);
     topic.MessagesIn(static_cast<uint64_t>(end - result.first_offset));
   }
   co_return answer;

@@ -2,6 +2,8 @@
 // JMX exporter make of Kafka's MBeans and those of kafka_exporter, as dashboards query them; dohle_ ones are our own. Type kQuantiles:
 // a gauge with the label quantile, and counters with _count and _sum. Included by catalogue.cc.
 {"dohle_memory_admitted_bytes", kGauge, "", "Bytes of requests that are admitted at the moment."},
+{"dohle_partition_bytes_in_total", kCounter, "topic,partition", "Bytes that producers wrote to the partition on this broker. Only the leader reports it."},
+{"dohle_partition_bytes_out_total", kCounter, "topic,partition", "Bytes that consumers read from the partition on this broker. Only the leader reports it."},
 {"dohle_scrape_duration_seconds", kGauge, "", "How long the last scrape took to collect and write."},
 {"dohle_scrape_partitions", kGauge, "", "Partitions that the last scrape visited."},
 {"dohle_storage_errors_total", kCounter, "", "Requests that the storage refused: disk full, read-only or failed, or stored records corrupt."},

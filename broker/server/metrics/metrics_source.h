@@ -23,6 +23,7 @@ struct PartitionSample {
   int64_t log_end_offset = 0;
   int64_t high_watermark = 0;
   int64_t last_stable_offset = 0;
+  uint64_t bytes_in = 0, bytes_out = 0;  // The bytes that producers wrote and consumers read on this broker.
   int32_t segments = 0;
   NodeId leader = kNoNode;
   bool is_leader = false;

@@ -51,6 +51,8 @@ void WriteLogs(const std::vector<Row>& rows, Exposition& out) {
 void WriteLedPartitions(const std::vector<Row>& rows, Exposition& out) {
   const auto led = [&](std::string_view name, auto value) { OfPartitions(out, name, rows, true, value); };
   using P = const PartitionSample&;
+  led("dohle_partition_bytes_in_total", [](P p) { return p.bytes_in; });
+  led("dohle_partition_bytes_out_total", [](P p) { return p.bytes_out; });
   led("kafka_cluster_partition_atminisr", AtMinIsr);
   led("kafka_cluster_partition_insyncreplicascount", [](P p) { return p.in_sync_replicas; });
   led("kafka_cluster_partition_laststableoffsetlag",

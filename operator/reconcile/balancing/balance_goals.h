@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/container/flat_hash_set.h"
 #include "lib/base/ids.h"
 #include "operator/reconcile/kafka/topology.h"
 
@@ -23,16 +22,19 @@ struct BalanceGoals {
   std::vector<NodeId> drained;  // that shall hold none, registered or not
   // Wanted replicas of each partition, of the topics where it may differ from what there is.
   absl::flat_hash_map<std::string, int32_t> replication_factors;
-  absl::flat_hash_set<std::string> excluded_topics;  // moved only where a hard goal asks it
-  MovedReplicas moved;                               // these stay for the load's sake (balance_trail.h)
-  bool only_factors = false;                         // nothing but replication factors; loads neither
-  bool load = true;         // false: hard goals only: replication factors, racks, emptied brokers, disks
-  double tolerance = 0.1;   // how far a broker's load may be from the mean, as a share of it
-  int64_t disk_bytes = -1;  // of brokers that don't tell; -1: unknown, so there is no limit
-  // Differences below these are nobody's trouble.
-  double negligible_bytes = 64 << 20;
-  double negligible_bytes_per_second = 256 << 10;
+  MovedReplicas moved;        // these stay for the load's sake (balance_trail.h)
+  bool only_factors = false;  // nothing but replication factors; loads neither
+  bool load = true;           // false: hard goals only: replication factors, racks, emptied brokers, disks
+  double tolerance = 0.1;     // how far a broker's load may be from the mean, as a share of it
+  // A broker that is this close to the mean is balanced, even if that is more than the tolerance. On a small
+  // disk, `negligible_bytes` is limited to the tolerance times the size of the disk.
+  double negligible_bytes = 1 << 30;
+  double negligible_bytes_per_second = 8 << 10;
 };
+
+// A load that is outside the tolerance is brought within this fraction of the tolerance, so that a small
+// change of the load does not cause further moves.
+inline constexpr double kBalanceAim = 0.7;
 
 inline constexpr double kDiskLimit = 0.85;        // of a disk, when all has moved
 inline constexpr double kDiskLimitMoving = 0.95;  // while what moves away is still there, too

@@ -6,49 +6,75 @@
 #include <tuple>
 
 #include "operator/reconcile/balancing/hard_goals.h"
+#include "operator/reconcile/balancing/leader_spread.h"
 #include "operator/reconcile/balancing/load_bands.h"
 #include "operator/reconcile/balancing/load_goals.h"
 #include "operator/reconcile/balancing/placement.h"
+#include "operator/reconcile/balancing/traffic_goal.h"
 
 namespace dohle::reconcile {
 namespace {
 
-// Once a load is out of tolerance it is brought further in, so that a little more or less of it doesn't move
-// something again.
-constexpr double kAim = 0.7;
-constexpr int kMostRounds = 8;
+constexpr int kMaxPlanningRounds = 12;
 
 bool SameSet(const Replicas& a, const Replicas& b) {
   return a.size() == b.size() && std::all_of(a.begin(), a.end(), [&](NodeId id) { return Has(b, id); });
 }
 
-// Loads aren't judged while a broker is away or holds what it should not: what is given to some of those that
-// come would be moved again when the others have come.
-bool LoadCounts(const BalanceGoals& goals, const Placement& placement, std::string& waits) {
-  if (!goals.load || goals.only_factors || placement.usable().empty()) return false;
-  if (placement.awaited() != kNoNode) {
-    waits = fmt::format("broker {} isn't registered yet: loads are balanced when it is",
-                        placement.awaited().value());
-    return false;
-  }
+// Returns why loads cannot be compared at the moment, or "". Replicas that were moved while a broker is away
+// would be moved again when it is back.
+std::string WhyLoadsWait(const Topology& topology, const Placement& placement) {
+  if (placement.awaited() != kNoNode)
+    return fmt::format("balancing waits until broker {} has registered", placement.awaited().value());
   for (const BrokerIndex b : placement.usable()) {
     const PlacedBroker& broker = placement.brokers()[b];
-    if (!broker.down && !broker.cordoned) continue;
-    waits = fmt::format("broker {} is {}: loads are balanced when it is back", broker.id.value(),
-                        broker.down ? "down" : "closed to replicas");
-    return false;
+    if (broker.down) return fmt::format("balancing waits because broker {} is down", broker.id.value());
+    if (broker.cordoned)
+      return fmt::format("balancing waits because broker {} accepts no new replicas", broker.id.value());
   }
-  return std::none_of(placement.brokers().begin(), placement.brokers().end(), [](const PlacedBroker& b) {
-    return !b.usable && b.load[static_cast<size_t>(Load::kReplicas)] > 0;
-  });
+  // The partitions of a broker that did not answer DescribeLogDirs would seem to be empty.
+  const auto has_sizes = [](const BrokerPlace& broker) { return !broker.log_dirs.empty(); };
+  if (std::none_of(topology.brokers.begin(), topology.brokers.end(), has_sizes)) return "";
+  for (const BrokerPlace& broker : topology.brokers) {
+    if (!has_sizes(broker) && placement.brokers()[placement.IndexOf(broker.id)].usable)
+      return fmt::format("balancing waits until broker {} reports the sizes of its replicas",
+                         broker.id.value());
+  }
+  return "";
 }
 
+bool AllReplicasOnUsableBrokers(const Placement& placement) {
+  return std::none_of(placement.brokers().begin(), placement.brokers().end(),
+                      [](const PlacedBroker& b) { return !b.usable && b.load[Of(Load::kReplicas)] > 0; });
+}
+
+// Replicas move first, because the goals of higher rank can then often be met by choosing leaders alone.
 void BalanceLoad(const BalanceGoals& goals, Placement& placement) {
   const LoadBands limits(placement, goals, goals.tolerance);
-  const LoadBands aims(placement, goals, goals.tolerance * kAim);
-  if (limits.ReplicasOut(placement)) BalanceReplicas(aims, placement);
-  if (limits.LeadersOut(placement)) BalanceLeaders(aims, placement);
-  if (limits.LeadersOut(placement)) BalanceLeadersByMoves(aims, placement);
+  const LoadBands aims(placement, goals, goals.tolerance * kBalanceAim);
+  Leadership leadership(placement, aims, goals);
+  if (limits.ReplicasOut(placement)) BalanceReplicas(aims, leadership, placement);
+  BalanceTraffic(leadership);
+  SpreadLeaders(leadership);
+  if (limits.LeadersOut(placement)) BalanceLeaders(aims, leadership, placement);
+  if (limits.LeadersOut(placement)) BalanceLeadersByMoves(aims, leadership, placement);
+}
+
+// Balances the loads if that is possible now. Otherwise returns why it has to wait.
+std::string BalanceLoadOrWait(const Topology& topology, const BalanceGoals& goals, Placement& placement) {
+  if (!goals.load || goals.only_factors || placement.usable().empty()) return "";
+  std::string waits = WhyLoadsWait(topology, placement);
+  if (!waits.empty() || !AllReplicasOnUsableBrokers(placement)) return waits;
+  if (!topology.traffic_pending) {
+    BalanceLoad(goals, placement);
+    return "";
+  }
+  // What looks uneven without the traffic may be the result of an earlier balance. The trial only finds out
+  // whether the wait is worth reporting.
+  Placement trial = placement;
+  BalanceLoad(goals, trial);
+  if (trial.changes() == placement.changes()) return "";
+  return "balancing waits until the traffic of all partitions has been measured";
 }
 
 // What has changed, as moves.
@@ -109,12 +135,13 @@ class Differences {
 
 std::string_view Name(MoveReason reason) {
   constexpr std::string_view kNames[] = {
-      "none", "replication factor", "racks", "emptied broker", "disk space", "load", "leaders"};
+      "none", "replication factor", "racks", "emptied broker", "disk space", "traffic", "load", "leaders"};
   return kNames[static_cast<size_t>(reason)];
 }
 
 std::string_view Name(Load load) {
-  constexpr std::string_view kNames[] = {"replicas", "bytes", "bytes in/s", "bytes out/s", "leaders"};
+  constexpr std::string_view kNames[] = {"replicas",   "bytes",       "bytes written/s",
+                                         "bytes in/s", "bytes out/s", "leaders"};
   return kNames[static_cast<size_t>(load)];
 }
 
@@ -123,11 +150,11 @@ BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals)
   BalancePlan plan;
   plan.before = placement.Spreads();
   // As often as planning over what was planned finds something: so that it won't when that is reached.
-  for (int round = 0; round < kMostRounds; ++round) {
+  for (int round = 0; round < kMaxPlanningRounds; ++round) {
     const int64_t before = placement.changes();
     plan.blocks.clear();
     ReachHardGoals(topology, goals, placement, plan.blocks);
-    if (LoadCounts(goals, placement, plan.load_waits)) BalanceLoad(goals, placement);
+    plan.load_waits = BalanceLoadOrWait(topology, goals, placement);
     if (placement.changes() == before) break;
     placement.Settle();
   }

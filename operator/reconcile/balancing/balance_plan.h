@@ -4,12 +4,15 @@
 // Hard goals come first, in this order: as many replicas as wanted, each on another broker; as many racks as
 // that allows; emptied brokers hold nothing; no disk above kDiskLimit, or fuller than the one that is
 // relieved was; what emptied brokers and replication factors need may fill disks (LeastFree). Disks aren't
-// judged where all brokers share one (disks.h). Then the load: replicas, bytes, and
-// bytes in and out of each broker within the tolerance around the mean, replicas of a topic spread; leaders
-// likewise, by the order of the replicas where that is enough. Racks and loads wait until all brokers that
-// are wanted are registered. A replica moves at most once in a plan, and nothing moves for a gain that isn't
-// worth its bytes. What can't be had is told in `blocks`, and what depends on it isn't begun: brokers are
-// emptied all the way or not at all.
+// judged where all brokers share one (disks.h).
+//
+// The load goals follow. No load goal makes an earlier one worse:
+//   1. The client traffic of each broker, in and out, is within the tolerance of the mean (traffic_goal.h).
+//   2. The leaders of each topic are spread over the brokers (leader_spread.h).
+//   3. The replicas, their bytes, the writes to them, and the number of leaders are even (load_goals.h).
+// Racks and loads wait until all wanted brokers are registered, and loads also wait until traffic has been
+// measured. A replica moves at most once in a plan. Goals that cannot be met are reported in `blocks`, and
+// moves that depend on them are not started: a broker is drained completely or not at all.
 //
 // What is being moved already counts as there: a plan says only what differs from that, and goes back to a
 // broker that still holds the replica for nothing.
@@ -27,7 +30,16 @@
 namespace dohle::reconcile {
 
 // Why a partition is moved: the first goal that asked it.
-enum class MoveReason : uint8_t { kNone, kReplicationFactor, kRacks, kEmptied, kDiskSpace, kLoad, kLeaders };
+enum class MoveReason : uint8_t {
+  kNone,
+  kReplicationFactor,
+  kRacks,
+  kEmptied,
+  kDiskSpace,
+  kTraffic,
+  kLoad,
+  kLeaders
+};
 std::string_view Name(MoveReason reason);  // "replication factor"
 
 struct BalanceMove {
@@ -41,8 +53,15 @@ struct BalanceMove {
   bool operator==(const BalanceMove&) const = default;
 };
 
-enum class Load : uint8_t { kReplicas, kBytes, kBytesIn, kBytesOut, kLeaders };
-inline constexpr size_t kLoadKinds = 5;
+enum class Load : uint8_t {
+  kReplicas,
+  kBytes,         // Bytes on disk.
+  kBytesWritten,  // Bytes per second that are appended to the broker's replicas, as leader or as follower.
+  kBytesIn,       // Bytes per second that producers send to the broker.
+  kBytesOut,      // Bytes per second that consumers read from the broker.
+  kLeaders,
+};
+inline constexpr size_t kLoadKinds = 6;
 std::string_view Name(Load load);  // "bytes in/s"
 
 // Of the brokers that may hold replicas.

@@ -1,7 +1,6 @@
 // What holds of every plan, over random clusters. A failure prints the seed: DOHLE_SEED=N runs that one only.
 #include <gtest/gtest.h>
 
-#include <cstdlib>
 #include <random>
 #include <set>
 
@@ -27,8 +26,7 @@ Topology Make(Random& random, const Shape& shape) {
   for (int t = 0; t < shape.topics; ++t) {
     TopicPlace topic;
     topic.name = fmt::format("t{}", t);
-    topic.bytes_in_per_second = 1e6 * spread(random);
-    topic.bytes_out_per_second = 2e6 * spread(random);
+    const double in = 1e6 * spread(random), out = 2e6 * spread(random);
     topology.topics.push_back(topic);
     const int partitions = 1 + Below(random, shape.most_partitions);
     const int replicas = std::min(shape.brokers, 1 + Below(random, 3));
@@ -36,6 +34,7 @@ Topology Make(Random& random, const Shape& shape) {
       PartitionPlace place;
       place.topic = static_cast<uint32_t>(t);
       place.index = index;
+      place.steady_traffic = {in / partitions, out / partitions};
       place.bytes = static_cast<int64_t>((1 << 30) * spread(random));
       while (static_cast<int>(place.replicas.size()) < replicas) {
         const NodeId id(Below(random, shape.brokers));
@@ -71,17 +70,6 @@ int64_t TotalBytes(const Topology& topology) {
     bytes += place.bytes * static_cast<int64_t>(place.replicas.size());
   }
   return bytes;
-}
-
-void RunSeeds(int count, void (*run)(Random& random)) {
-  const char* only = std::getenv("DOHLE_SEED");
-  for (int seed = 1; seed <= count; ++seed) {
-    if (only != nullptr && seed != std::atoi(only)) continue;
-    SCOPED_TRACE(fmt::format("DOHLE_SEED={}", seed));
-    Random random(static_cast<uint64_t>(seed));
-    run(random);
-    if (testing::Test::HasFailure()) return;
-  }
 }
 
 void ExpectSound(const Topology& before, const Topology& after, const BalanceGoals& goals,

@@ -7,6 +7,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "operator/reconcile/balancing/disks.h"
+#include "operator/reconcile/balancing/message_text.h"
+#include "operator/reconcile/byte_size_text.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -69,7 +71,8 @@ class Wave {
       wave_.elect.partitions.emplace_back(topology_.topics[place.topic].name, place.index);
     }
     if (wave_.waiting > 0 && wave_.waits_for.empty()) {
-      wave_.waits_for = fmt::format("{} partitions are being copied, {} wait", copied_, wave_.waiting);
+      wave_.waits_for = fmt::format("the operator is copying {} and will start {} afterwards",
+                                    CountText(copied_, "partition"), CountText(wave_.waiting, "more move"));
     }
     return std::move(wave_);
   }
@@ -132,9 +135,9 @@ class Wave {
     if (!small && sending_[place.leader] >= limits_.partitions_per_broker) return false;
     return std::all_of(added.begin(), added.end(), [&](NodeId id) {
       if (!HasRoom(id, place.bytes, reason)) {
-        wave_.waits_for = fmt::format("the disk of broker {} has no room for {}-{} ({:.1f} GiB) yet",
-                                      id.value(), topology_.topics[place.topic].name, place.index,
-                                      static_cast<double>(place.bytes) / (1 << 30));
+        wave_.waits_for =
+            fmt::format("the disk of broker {} does not yet have room for partition {} ({})", id.value(),
+                        NameOf(topology_, place), BytesText(static_cast<double>(place.bytes)));
         return false;
       }
       return small || getting_[id] < limits_.partitions_per_broker;

@@ -11,7 +11,7 @@ namespace {
 double Harm(const Placement& placement, const LoadBands& bands, uint32_t p, BrokerIndex to) {
   const Loads amounts = placement.LoadOf(p, 1);
   double harm = 0;
-  for (const Load load : {Load::kReplicas, Load::kBytes, Load::kBytesIn}) {
+  for (const Load load : {Load::kReplicas, Load::kBytes, Load::kBytesWritten}) {
     const auto i = static_cast<size_t>(load);
     const double there = placement.brokers()[to].load[i];
     const LoadBand& band = bands.BandOf(load, to);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "operator/reconcile/balancing/destination.h"
+#include "operator/reconcile/balancing/message_text.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -24,14 +25,14 @@ class HardGoals {
 
   void Reach() {
     for (uint32_t p = 0; p < placement_.partitions().size(); ++p) ReachReplicationFactor(p);
-    TellTooFewBrokers();
-    if (goals_.only_factors) return TellUnplaced();
+    ReportTooFewBrokers();
+    if (goals_.only_factors) return ReportUnplaced();
     bands_ = LoadBands(placement_, goals_, goals_.tolerance);
     EmptyBrokers(true);
     EmptyBrokers(false);
     for (uint32_t p = 0; p < placement_.partitions().size() && AllRacksKnown(); ++p) SpreadOverRacks(p);
     for (const BrokerIndex b : placement_.usable()) RelieveDisk(b);
-    TellUnplaced();
+    ReportUnplaced();
   }
 
  private:
@@ -173,47 +174,57 @@ class HardGoals {
       if (to) placement_.Move(p, seat, *to, MoveReason::kDiskSpace);
     }
     if (placement_.Fits(b, 0)) return;
-    Block(MoveReason::kDiskSpace, "broker {} has more than {:.0f} % of its disk in use and no other has room",
+    Block(MoveReason::kDiskSpace,
+          "the disk of broker {} is more than {:.0f} % full, and no other broker has room for its replicas; "
+          "add a broker or enlarge the volumes",
           Broker(b).id.value(), kDiskLimit * 100);
   }
 
-  // "topic x asks for 4 replicas"; of several topics the first is named.
-  std::string Asking(std::vector<uint32_t> topics, size_t replicas) const {
-    topics.erase(std::unique(topics.begin(), topics.end()), topics.end());
+  // Returns "topic x needs 4 replicas". Of several topics, only the first is named.
+  std::string TopicsNeed(std::vector<uint32_t> topics, size_t replicas) const {
     std::sort(topics.begin(), topics.end());
     topics.erase(std::unique(topics.begin(), topics.end()), topics.end());
     const std::string& first = topology_.topics[topics.front()].name;
-    if (topics.size() == 1) return fmt::format("topic {} asks for {} replicas", first, replicas);
-    return fmt::format("topic {} and {} more ask for {} replicas", first, topics.size() - 1, replicas);
+    if (topics.size() == 1) return fmt::format("topic {} needs {}", first, CountText(replicas, "replica"));
+    return fmt::format("topic {} and {} need {}", first, CountText(topics.size() - 1, "other topic"),
+                       CountText(replicas, "replica"));
   }
 
-  void TellTooFewBrokers() {
+  // Returns "partition x-0" or "partition x-0 and 4 other partitions".
+  std::string PartitionsText(const std::vector<uint32_t>& partitions) const {
+    const std::string first = "partition " + NameOf(partitions.front());
+    if (partitions.size() == 1) return first;
+    return fmt::format("{} and {}", first, CountText(partitions.size() - 1, "other partition"));
+  }
+
+  void ReportTooFewBrokers() {
     for (const auto& [replicas, topics] : too_few_brokers_) {
-      Block(MoveReason::kReplicationFactor, "there are {} brokers, {}", Usable(), Asking(topics, replicas));
+      Block(MoveReason::kReplicationFactor,
+            "{}, but the cluster has only {}; add brokers or lower the replication factor",
+            TopicsNeed(topics, replicas), CountText(Usable(), "broker"));
     }
   }
 
-  void TellUnplaced() {
+  void ReportUnplaced() {
     for (const auto& [replicas, topics] : too_few_for_drain_) {
-      Block(MoveReason::kEmptied, "{} brokers are left, {}", Usable(), Asking(topics, replicas));
+      Block(MoveReason::kEmptied,
+            "{}, but only {} would remain; keep more brokers or lower the replication factor",
+            TopicsNeed(topics, replicas), CountText(Usable(), "broker"));
     }
     if (!leaderless_.empty()) {
-      Block(MoveReason::kEmptied, "{}{} no leader that could be copied from: no replica in sync serves",
-            NameOf(leaderless_.front()), More(leaderless_));
+      Block(MoveReason::kEmptied,
+            "there is no leader to copy {} from; start a broker that has an in-sync replica",
+            PartitionsText(leaderless_));
     }
     if (!unfollowable_.empty()) {
       Block(MoveReason::kReplicationFactor,
-            "{}{} no leader: replicas are added and dropped when there is one", NameOf(unfollowable_.front()),
-            More(unfollowable_));
+            "the replication factor of {} cannot change until a leader is elected",
+            PartitionsText(unfollowable_));
     }
     for (const auto& [reason, partitions] : unplaced_) {
-      Block(reason, "{}{} no place for a replica ({}): no broker that serves has room for it{}",
-            NameOf(partitions.front()), More(partitions), Name(reason),
-            placement_.racks() > 1 ? " in a rack that may be" : "");
+      Block(reason, "no available broker{} has room for a replica of {}; add a broker or enlarge the volumes",
+            placement_.racks() > 1 ? " in a suitable rack" : "", PartitionsText(partitions));
     }
-  }
-  static std::string More(const std::vector<uint32_t>& partitions) {
-    return partitions.size() == 1 ? " has" : fmt::format(" and {} more have", partitions.size() - 1);
   }
 
   const Topology& topology_;

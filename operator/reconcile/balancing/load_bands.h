@@ -37,8 +37,9 @@ class LoadBands {
     return most_replicas_[topic * shares_.kinds() + shares_.KindOf(broker)];
   }
 
-  // Whether a usable broker is outside: of what replicas put on it wherever they are; of what leaders do.
+  // Returns whether the replicas of a usable broker are outside a band: by number, bytes, writes or topic.
   bool ReplicasOut(const Placement& placement) const;
+  // Returns whether the number of partitions that a usable broker leads is outside its band.
   bool LeadersOut(const Placement& placement) const;
 
   // How much better it is when a replica goes to another broker, in shares of a mean broker; below 0: worse.
@@ -46,11 +47,10 @@ class LoadBands {
   // are looked at for each that it may leave.
   double LeavingGain(const Placement& placement, uint32_t p, BrokerIndex from) const;
   double ComingGain(const Placement& placement, uint32_t p, BrokerIndex to) const;
-  // Counting what it does as a leader.
-  double LeaderGain(const Placement& placement, uint32_t p, BrokerIndex from, BrokerIndex to) const;
-  // The same by squares of the distance from the means: sees what is better within the bands, too. Below 0 if
-  // it is worse by the bands.
-  double EvenLeaderGain(const Placement& placement, uint32_t p, BrokerIndex from, BrokerIndex to) const;
+  // Returns the same for the number of leaders, when one leadership goes from `from` to `to`.
+  double LeaderGain(const Placement& placement, BrokerIndex from, BrokerIndex to) const;
+  // Like LeaderGain, but it also rewards getting closer to the mean within the bands.
+  double EvenLeaderGain(const Placement& placement, BrokerIndex from, BrokerIndex to) const;
   // How busy a broker is, 1 = as the mean; for choosing among brokers that are as good.
   double Busyness(const Placement& placement, uint32_t topic, BrokerIndex broker) const;
 
@@ -69,8 +69,7 @@ class LoadBands {
   Loads totals_ = {}, scales_ = {};
   std::vector<std::array<LoadBand, kLoadKinds>> bands_;  // by broker
   std::vector<float> most_replicas_;                     // by topic and kind of broker
-  std::vector<float> most_leaders_;                      // by topic
-  double topic_weight_ = 0, topic_leader_weight_ = 0;
+  double topic_weight_ = 0;
 };
 
 }  // namespace dohle::reconcile

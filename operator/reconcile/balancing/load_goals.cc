@@ -22,14 +22,15 @@ constexpr int kMostRounds = 20;
 
 class ReplicaMoves {
  public:
-  ReplicaMoves(const LoadBands& bands, Placement& placement) : bands_(bands), placement_(placement) {
+  ReplicaMoves(const LoadBands& bands, const Leadership& leadership, Placement& placement)
+      : bands_(bands), leadership_(leadership), placement_(placement) {
     mean_bytes_ = bands_.Total(Load::kBytes) / std::max(bands_.Total(Load::kReplicas), 1.0);
   }
 
   void BalanceReplicas() {
     for (int round = 0; round < kMostRounds; ++round) {
       const int64_t before = placement_.changes();
-      for (const Load load : {Load::kBytes, Load::kBytesIn, Load::kReplicas}) {
+      for (const Load load : {Load::kBytes, Load::kBytesWritten, Load::kReplicas}) {
         ListPartitions();
         for (const BrokerIndex b : ByLoad(load)) Push(b, load);
         Pull(load);
@@ -43,10 +44,8 @@ class ReplicaMoves {
     leaders_ = true;
     for (int round = 0; round < kMostRounds; ++round) {
       const int64_t before = placement_.changes();
-      for (const Load load : {Load::kBytesOut, Load::kLeaders}) {
-        ListPartitions();
-        for (const BrokerIndex b : ByLoad(load)) Push(b, load);
-      }
+      ListPartitions();
+      for (const BrokerIndex b : ByLoad(Load::kLeaders)) Push(b, Load::kLeaders);
       if (placement_.changes() == before) return;
     }
   }
@@ -205,7 +204,7 @@ class ReplicaMoves {
     const double gain = offer.leaving_gain + bands_.ComingGain(placement_, offer.partition, to);
     if (!leaders_) return gain - copies * offer.copy_cost;
     if (gain < -1e-12) return -1;
-    return bands_.LeaderGain(placement_, offer.partition, offer.from, to) - copies * offer.copy_cost;
+    return bands_.LeaderGain(placement_, offer.from, to) - copies * offer.copy_cost;
   }
 
   // `allowed` says of a broker whether it may go there.
@@ -227,6 +226,7 @@ class ReplicaMoves {
       if (profit < kLeastGain || (best && profit <= most)) continue;
       const double value = profit - kBusynessWeight * bands_.Busyness(placement_, partition.topic, to);
       if ((best && value <= most) || !KeepsRacks(p, seat, to, racks)) continue;
+      if (seat == 0 && !leadership_.Allows({p, to})) continue;
       best = to;
       most = value;
     }
@@ -243,6 +243,7 @@ class ReplicaMoves {
   }
 
   const LoadBands& bands_;
+  const Leadership& leadership_;
   Placement& placement_;
   bool leaders_ = false;
   double mean_bytes_ = 0;
@@ -250,10 +251,10 @@ class ReplicaMoves {
   std::vector<Candidate> candidates_;
 };
 
-using Gain = double (LoadBands::*)(const Placement&, uint32_t, BrokerIndex, BrokerIndex) const;
+using Gain = double (LoadBands::*)(const Placement&, BrokerIndex, BrokerIndex) const;
 
 // Each partition gets the leader that is best; again, until nothing is better or `enough` says so.
-void ChooseLeaders(const LoadBands& bands, Placement& placement, Gain gain_of,
+void ChooseLeaders(const LoadBands& bands, const Leadership& leadership, Placement& placement, Gain gain_of,
                    absl::FunctionRef<bool()> enough) {
   for (int round = 0; round < kMostRounds; ++round) {
     const int64_t before = placement.changes();
@@ -264,8 +265,8 @@ void ChooseLeaders(const LoadBands& bands, Placement& placement, Gain gain_of,
       double most = kLeastGain;
       for (size_t seat = 1; seat < partition.seats.size(); ++seat) {
         if (!placement.brokers()[partition.seats[seat]].usable) continue;
-        const double gain = (bands.*gain_of)(placement, p, partition.seats[0], partition.seats[seat]);
-        if (gain <= most) continue;
+        const double gain = (bands.*gain_of)(placement, partition.seats[0], partition.seats[seat]);
+        if (gain <= most || !leadership.Allows({p, partition.seats[seat]})) continue;
         most = gain;
         best = seat;
       }
@@ -277,24 +278,24 @@ void ChooseLeaders(const LoadBands& bands, Placement& placement, Gain gain_of,
 
 }  // namespace
 
-void BalanceReplicas(const LoadBands& bands, Placement& placement) {
-  ReplicaMoves(bands, placement).BalanceReplicas();
+void BalanceReplicas(const LoadBands& bands, const Leadership& leadership, Placement& placement) {
+  ReplicaMoves(bands, leadership, placement).BalanceReplicas();
 }
 
-void BalanceLeaders(const LoadBands& bands, Placement& placement) {
+void BalanceLeaders(const LoadBands& bands, const Leadership& leadership, Placement& placement) {
   const auto enough = [&] { return !bands.LeadersOut(placement); };
   for (int round = 0; round < kMostRounds; ++round) {
     const int64_t before = placement.changes();
-    ChooseLeaders(bands, placement, &LoadBands::LeaderGain, enough);
+    ChooseLeaders(bands, leadership, placement, &LoadBands::LeaderGain, enough);
     if (enough()) return;
     // All are at the edge of their bands: nearer to the mean makes room.
-    ChooseLeaders(bands, placement, &LoadBands::EvenLeaderGain, enough);
+    ChooseLeaders(bands, leadership, placement, &LoadBands::EvenLeaderGain, enough);
     if (enough() || placement.changes() == before) return;
   }
 }
 
-void BalanceLeadersByMoves(const LoadBands& bands, Placement& placement) {
-  ReplicaMoves(bands, placement).BalanceLeadersByMoves();
+void BalanceLeadersByMoves(const LoadBands& bands, const Leadership& leadership, Placement& placement) {
+  ReplicaMoves(bands, leadership, placement).BalanceLeadersByMoves();
 }
 
 }  // namespace dohle::reconcile

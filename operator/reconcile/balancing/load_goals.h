@@ -1,19 +1,24 @@
-// Evens out what replicas put on brokers, by moving as little as will do. Pure.
+// Evens out the replicas, their bytes and the number of leaders, with as few moves as possible. Pure.
+//
+// These goals rank below client traffic and the spreading of each topic's leaders. A leader changes only
+// where `leadership` allows it. `leadership` must be a view of `placement`.
 #pragma once
 
+#include "operator/reconcile/balancing/leadership.h"
 #include "operator/reconcile/balancing/load_bands.h"
 #include "operator/reconcile/balancing/placement.h"
 
 namespace dohle::reconcile {
 
-// Moves replicas in `placement` until all brokers are within the bands or no move is worth its bytes: of
-// replicas wherever they are (counts, bytes, bytes in, topics). Each move makes it better, so it ends.
-void BalanceReplicas(const LoadBands& bands, Placement& placement);
+// Moves replicas until all brokers are within the bands for the number of replicas, their bytes, the writes
+// to them and the replicas of each topic, or until no move is worth the bytes that it copies.
+void BalanceReplicas(const LoadBands& bands, const Leadership& leadership, Placement& placement);
 
-// Chooses leaders among the replicas that there are: costs nothing but their change.
-void BalanceLeaders(const LoadBands& bands, Placement& placement);
+// Evens out the number of leaders by choosing among the existing replicas, which copies nothing.
+void BalanceLeaders(const LoadBands& bands, const Leadership& leadership, Placement& placement);
 
-// Moves leaders' replicas where choosing didn't do; never to the cost of what BalanceReplicas reached.
-void BalanceLeadersByMoves(const LoadBands& bands, Placement& placement);
+// Moves the replicas of leaders where BalanceLeaders was not enough. It never worsens the result of
+// BalanceReplicas.
+void BalanceLeadersByMoves(const LoadBands& bands, const Leadership& leadership, Placement& placement);
 
 }  // namespace dohle::reconcile

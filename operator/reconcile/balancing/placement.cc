@@ -9,11 +9,25 @@
 namespace dohle::reconcile {
 namespace {
 
-PlacedPartition::Freedom FreedomOf(const PartitionPlace& p, bool excluded) {
+PlacedPartition::Freedom FreedomOf(const PartitionPlace& p) {
   if (p.reassigned()) return PlacedPartition::Freedom::kReturns;
   // A partition that is in need of its brokers' bandwidth isn't moved for the sake of theirs.
   const bool well = p.leader != kNoNode && p.in_sync.size() == p.replicas.size();
-  return excluded || !well ? PlacedPartition::Freedom::kStays : PlacedPartition::Freedom::kMoves;
+  return well ? PlacedPartition::Freedom::kMoves : PlacedPartition::Freedom::kStays;
+}
+
+// Returns the rates below which a partition counts as idle. Otherwise a trickle, such as offset commits,
+// would keep a partition from moving whenever the traffic goal cannot be met. All trickles together amount to
+// at most a tenth of the tolerance.
+ClientTraffic TrickleLimit(const Topology& topology, double tolerance) {
+  ClientTraffic limit;
+  const double fraction =
+      0.1 * tolerance / static_cast<double>(std::max<size_t>(topology.partitions.size(), 1));
+  for (const PartitionPlace& place : topology.partitions) {
+    limit.in_bytes_per_second += fraction * place.steady_traffic.in_bytes_per_second;
+    limit.out_bytes_per_second += fraction * place.steady_traffic.out_bytes_per_second;
+  }
+  return limit;
 }
 
 }  // namespace
@@ -21,7 +35,7 @@ PlacedPartition::Freedom FreedomOf(const PartitionPlace& p, bool excluded) {
 Placement::Placement(const Topology& topology, const BalanceGoals& goals) {
   AddBrokers(topology, goals);
   AddPartitions(topology, goals);
-  MeasureDisks(topology, goals);
+  MeasureDisks(topology);
 }
 
 BrokerIndex Placement::AddBroker(NodeId id) {
@@ -77,14 +91,13 @@ void Placement::AddPartitions(const Topology& topology, const BalanceGoals& goal
   }
   row_of_topic_.assign(topics_.size(), kNoRow);
   uint32_t rows = 0;
-  std::vector<bool> excluded(topics_.size());
   for (size_t t = 0; t < topics_.size(); ++t) {
     if (topics_[t].partitions > 1) row_of_topic_[t] = rows++;
-    excluded[t] = goals.excluded_topics.contains(topology.topics[t].name);
   }
   counts_.resize(size_t{rows} * brokers_.size());
   partitions_.resize(topology.partitions.size());
   held_.resize(topology.partitions.size());
+  const ClientTraffic trickle = TrickleLimit(topology, goals.tolerance);
   for (uint32_t p = 0; p < topology.partitions.size(); ++p) {
     const PartitionPlace& place = topology.partitions[p];
     const TopicPlace& topic = topology.topics[place.topic];
@@ -94,20 +107,22 @@ void Placement::AddPartitions(const Topology& topology, const BalanceGoals& goal
       if (!Has(place.removing, id)) partition.seats.push_back(index_.at(id));
     }
     partition.topic = place.topic;
-    partition.freedom = FreedomOf(place, excluded[place.topic]);
+    partition.freedom = FreedomOf(place);
+    copying_ = copying_ || !place.adding.empty();
     if (const auto moved = goals.moved.find({topic.name, place.index}); moved != goals.moved.end()) {
       for (const NodeId id : moved->second) {
         if (index_.contains(id)) partition.arrived.push_back(index_.at(id));
       }
     }
     partition.bytes = static_cast<double>(std::max<int64_t>(place.bytes, 0));
-    partition.bytes_in = topic.bytes_in_per_second / topics_[place.topic].partitions;
-    partition.bytes_out = topic.bytes_out_per_second / topics_[place.topic].partitions;
+    const auto [in, out] = place.steady_traffic;
+    partition.bytes_in = in < trickle.in_bytes_per_second ? 0 : in;
+    partition.bytes_out = out < trickle.out_bytes_per_second ? 0 : out;
     Count(p, 1);
   }
 }
 
-void Placement::MeasureDisks(const Topology& topology, const BalanceGoals& goals) {
+void Placement::MeasureDisks(const Topology& topology) {
   std::vector<double> held_bytes(brokers_.size());
   for (uint32_t p = 0; p < partitions_.size(); ++p) {
     for (const BrokerIndex b : held_[p]) held_bytes[b] += partitions_[p].bytes;
@@ -116,10 +131,9 @@ void Placement::MeasureDisks(const Topology& topology, const BalanceGoals& goals
   if (ShareDisk(topology)) return;
   for (const BrokerPlace& place : topology.brokers) {
     const BrokerIndex b = index_.at(place.id);
-    const int64_t capacity = place.disk_bytes >= 0 ? place.disk_bytes : goals.disk_bytes;
-    if (capacity <= 0) continue;
-    brokers_[b].disk_bytes = static_cast<double>(capacity);
-    if (place.disk_bytes < 0 || place.disk_free_bytes < 0) continue;
+    if (place.disk_bytes <= 0) continue;
+    brokers_[b].disk_bytes = static_cast<double>(place.disk_bytes);
+    if (place.disk_free_bytes < 0) continue;
     const auto used = static_cast<double>(place.disk_bytes - place.disk_free_bytes);
     brokers_[b].other_bytes = std::max(0.0, used - held_bytes[b]);
   }
@@ -127,10 +141,10 @@ void Placement::MeasureDisks(const Topology& topology, const BalanceGoals& goals
 
 Loads Placement::LoadOf(uint32_t p, size_t seat) const {
   const PlacedPartition& partition = partitions_[p];
-  Loads loads = {1, partition.bytes, partition.bytes_in, 0, 0};
+  Loads loads = {1, partition.bytes, partition.bytes_in, 0, 0, 0};
   if (seat == 0) {
-    const auto followers = static_cast<double>(partition.seats.size() - 1);
-    loads[Of(Load::kBytesOut)] = partition.bytes_out + followers * partition.bytes_in;
+    loads[Of(Load::kBytesIn)] = partition.bytes_in;
+    loads[Of(Load::kBytesOut)] = partition.bytes_out;
     loads[Of(Load::kLeaders)] = 1;
   }
   return loads;

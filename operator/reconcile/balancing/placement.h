@@ -50,7 +50,8 @@ struct PlacedPartition {
   MoveReason reason = MoveReason::kNone;
   Freedom freedom = Freedom::kMoves;
   Seats arrived;  // brokers that it has been moved to in this balance: it stays there
-  double bytes = 0, bytes_in = 0, bytes_out = 0;
+  double bytes = 0;
+  double bytes_in = 0, bytes_out = 0;  // The steady client traffic, in bytes per second.
 };
 
 class Placement {
@@ -66,6 +67,9 @@ class Placement {
   int racks() const { return racks_; }  // with a usable broker
   // The first of those wanted that isn't registered; kNoNode: all are.
   NodeId awaited() const { return awaited_; }
+
+  // Returns whether the cluster is copying any replica at the moment.
+  bool copying() const { return copying_; }
 
   // `reason` is kept if it is the first. Replaces the broker at a seat; sets all of them; makes a seat first.
   void Move(uint32_t p, size_t seat, BrokerIndex to, MoveReason reason);
@@ -115,7 +119,7 @@ class Placement {
   void AddBrokers(const Topology& topology, const BalanceGoals& goals);
   BrokerIndex AddBroker(NodeId id);
   void AddPartitions(const Topology& topology, const BalanceGoals& goals);
-  void MeasureDisks(const Topology& topology, const BalanceGoals& goals);
+  void MeasureDisks(const Topology& topology);
   void Count(uint32_t p, int sign);
   void Explain(uint32_t p, MoveReason reason);
   // As a share of the disk.
@@ -129,6 +133,7 @@ class Placement {
   std::vector<BrokerIndex> usable_;
   int racks_ = 0;
   NodeId awaited_ = kNoNode;
+  bool copying_ = false;
   int64_t changes_ = 0;
   std::vector<PlacedPartition> partitions_;
   std::vector<Seats> held_;

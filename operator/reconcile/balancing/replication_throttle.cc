@@ -33,21 +33,10 @@ bool IsThrottled(const Topology& topology, const std::string& topic) {
   return throttled != topology.throttled_topics->end() && throttled->second == "*";
 }
 
-// Of each topic's partitions alike.
-std::vector<TopicTraffic> OfPartitions(const Topology& topology,
-                                       absl::FunctionRef<TopicTraffic(const std::string& topic)> traffic) {
-  std::vector<double> partitions(topology.topics.size());
-  for (const PartitionPlace& place : topology.partitions) ++partitions[place.topic];
-  std::vector<TopicTraffic> of_partition;
-  for (size_t t = 0; t < topology.topics.size(); ++t) {
-    const TopicTraffic all = traffic(topology.topics[t].name);
-    const double share = 1 / std::max(partitions[t], 1.0);
-    of_partition.push_back({all.in * share, all.out * share});
-  }
-  return of_partition;
-}
-
-using BrokerLoads = absl::flat_hash_map<NodeId, TopicTraffic>;
+struct NetworkLoad {
+  double in = 0, out = 0;
+};
+using BrokerLoads = absl::flat_hash_map<NodeId, NetworkLoad>;
 
 double Busiest(const BrokerLoads& brokers) {
   double busiest = 0;
@@ -74,28 +63,24 @@ int64_t ThrottleRate(const ThrottleGoals& goals) {
   return near ? goals.set_bytes_per_second : rate;
 }
 
-double BusiestBroker(const Topology& topology,
-                     absl::FunctionRef<TopicTraffic(const std::string& topic)> traffic) {
-  const std::vector<TopicTraffic> of_partition = OfPartitions(topology, traffic);
+double BusiestBroker(const Topology& topology) {
   BrokerLoads brokers;
   for (const PartitionPlace& place : topology.partitions) {
-    const TopicTraffic& partition = of_partition[place.topic];
+    const auto [in, out] = place.recent_traffic;
     const auto settled = static_cast<double>(place.replicas.size() - place.adding.size());
     for (const NodeId id : place.replicas) {
       const bool copied = std::find(place.adding.begin(), place.adding.end(), id) != place.adding.end();
-      if (!copied) brokers[id].in += partition.in;
+      if (!copied) brokers[id].in += in;
     }
-    brokers[place.leader].out += partition.out + std::max(settled - 1, 0.0) * partition.in;
+    brokers[place.leader].out += out + std::max(settled - 1, 0.0) * in;
   }
   return Busiest(brokers);
 }
 
-double BusiestCopier(const Topology& topology,
-                     absl::FunctionRef<TopicTraffic(const std::string& topic)> traffic) {
-  const std::vector<TopicTraffic> of_partition = OfPartitions(topology, traffic);
+double BusiestCopier(const Topology& topology) {
   BrokerLoads brokers;
   for (const PartitionPlace& place : topology.partitions) {
-    const double in = of_partition[place.topic].in;
+    const double in = place.recent_traffic.in_bytes_per_second;
     for (const NodeId id : place.adding) {
       brokers[id].in += in;
       brokers[place.leader].out += in;

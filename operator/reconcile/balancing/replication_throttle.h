@@ -11,7 +11,6 @@
 #include <set>
 #include <string>
 
-#include "absl/functional/function_ref.h"
 #include "operator/reconcile/kafka/kafka_action.h"
 #include "operator/reconcile/kafka/topology.h"
 
@@ -33,20 +32,14 @@ struct ThrottleGoals {
 // least, as loads go up and down all the time.
 int64_t ThrottleRate(const ThrottleGoals& goals);
 
-// Of clients, bytes a second.
-struct TopicTraffic {
-  double in = 0, out = 0;
-};
+// Returns the bytes per second that the busiest broker receives or sends, whichever is more. This covers
+// clients and the replication to existing replicas, but not the replicas that are being added. It uses the
+// recent traffic.
+double BusiestBroker(const Topology& topology);
 
-// What the busiest broker carries for clients and for replicas that have been there before, in or out,
-// whichever is more: bytes a second. What is being copied doesn't count.
-double BusiestBroker(const Topology& topology,
-                     absl::FunctionRef<TopicTraffic(const std::string& topic)> traffic);
-
-// What clients add to replicas that are being copied, at the broker that gets, or sends, most of it: bytes a
-// second.
-double BusiestCopier(const Topology& topology,
-                     absl::FunctionRef<TopicTraffic(const std::string& topic)> traffic);
+// Returns the bytes per second that producers add to the replicas that are being copied, for the broker that
+// receives or sends most of them. It uses the recent traffic.
+double BusiestCopier(const Topology& topology);
 
 // The dynamic defaults of brokers for a rate; none for 0.
 std::map<std::string, std::string> ThrottleConfigs(int64_t bytes_per_second);

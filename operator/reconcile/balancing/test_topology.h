@@ -1,15 +1,16 @@
 // Topologies, goals and plans as text, for tests of planners. One thing a line:
 //   broker 0 rack=a disk=100G free=60G fenced cordoned
-//   topic orders in=10M out=20M min_isr=2
+//   topic orders min_isr=2
 //   orders-0 0,1,2 bytes=1G leader=1 isr=0,1 adding=2 removing=0      leader: the first if not said, or none
 //   orders-0..11 over=0,1,2 rf=2 bytes=1G                             one after the other, like Kafka
+//   orders-0 0,1,2 in=10M out=20M                                     bytes per second of each partition
 // and of goals:
-//   use 0,1,2     drain 2     rf orders 4     tolerance 20     exclude orders     hard goals only     only
-//   factors disk 100G
+//   use 0,1,2     drain 2     rf orders 4     tolerance 20     hard goals only     only factors
 // Figures take K, M, G, T (powers of 1024). Wrong lines end the program.
 #pragma once
 
 #include <fmt/format.h>
+#include <gtest/gtest.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -30,6 +31,19 @@ namespace dohle::reconcile {
 // From 0 on.
 inline int Below(std::mt19937_64& random, int bound) {
   return static_cast<int>(random() % static_cast<uint64_t>(std::max(1, bound)));
+}
+
+// Runs a test with the seeds 1 to `count`, or only with the seed in DOHLE_SEED. It stops at the first
+// failure.
+inline void RunSeeds(int count, void (*run)(std::mt19937_64& random)) {
+  const char* only = std::getenv("DOHLE_SEED");
+  for (int seed = 1; seed <= count; ++seed) {
+    if (only != nullptr && seed != std::atoi(only)) continue;
+    SCOPED_TRACE(fmt::format("DOHLE_SEED={}", seed));
+    std::mt19937_64 random(static_cast<uint64_t>(seed));
+    run(random);
+    if (testing::Test::HasFailure()) return;
+  }
 }
 
 // Racks go round; 0: there are none.
@@ -76,10 +90,8 @@ class TopologyText {
     if (verb == "drain") return ReadNodes(in, goals.drained);
     if (verb == "rf") return ReadFactor(in);
     if (verb == "tolerance") goals.tolerance = std::stod(Word(in)) / 100;
-    if (verb == "exclude") goals.excluded_topics.insert(Word(in));
     if (verb == "hard") goals.load = false;
     if (verb == "only") goals.only_factors = true;
-    if (verb == "disk") goals.disk_bytes = static_cast<int64_t>(Figure(Word(in)));
     if (verb.find('-') != std::string::npos) ReadPartitions(verb, in);
   }
 
@@ -147,8 +159,6 @@ class TopologyText {
     TopicPlace topic;
     topic.name = Word(in);
     Words words = Rest(in);
-    if (words.contains("in")) topic.bytes_in_per_second = Figure(words["in"]);
-    if (words.contains("out")) topic.bytes_out_per_second = Figure(words["out"]);
     if (words.contains("min_isr")) topic.min_in_sync_replicas = std::stoi(words["min_isr"]);
     topology.topics.push_back(topic);
   }
@@ -168,6 +178,9 @@ class TopologyText {
       partition.topic = static_cast<uint32_t>(topic - topology.topics.begin());
       partition.index = index;
       partition.bytes = words.contains("bytes") ? static_cast<int64_t>(Figure(words["bytes"])) : 0;
+      if (words.contains("in")) partition.steady_traffic.in_bytes_per_second = Figure(words["in"]);
+      if (words.contains("out")) partition.steady_traffic.out_bytes_per_second = Figure(words["out"]);
+      partition.recent_traffic = partition.steady_traffic;
       for (const auto& [key, value] : words) {
         if (value.empty() && over.empty()) partition.replicas = Nodes(key);
       }

@@ -10,7 +10,9 @@
 
 #include "operator/api/quantity.h"
 #include "operator/reconcile/balancing/balance_plan.h"
+#include "operator/reconcile/balancing/balance_summary.h"
 #include "operator/reconcile/balancing/balance_wave.h"
+#include "operator/reconcile/balancing/message_text.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
 #include "operator/reconcile/byte_size_text.h"
 #include "operator/reconcile/cluster/cluster_objects.h"
@@ -19,41 +21,6 @@
 
 namespace dohle::reconcile {
 namespace {
-
-std::string FigureText(Load load, double value) {
-  if (load == Load::kReplicas || load == Load::kLeaders) return fmt::format("{:.0f}", value);
-  return BytesText(value);
-}
-
-// "replicas 0 to 12, then 4 to 5 a broker": of the loads that change.
-std::string LoadsText(const BalancePlan& plan) {
-  std::string text;
-  for (size_t i = 0; i < kLoadKinds; ++i) {
-    const auto load = static_cast<Load>(i);
-    const LoadSpread &before = plan.before[i], &after = plan.after[i];
-    if (FigureText(load, before.least) == FigureText(load, after.least) &&
-        FigureText(load, before.most) == FigureText(load, after.most)) {
-      continue;
-    }
-    text += fmt::format("{}{} {} to {}, then {} to {}", text.empty() ? "" : "; ", Name(load),
-                        FigureText(load, before.least), FigureText(load, before.most),
-                        FigureText(load, after.least), FigureText(load, after.most));
-  }
-  return text.empty() ? "" : fmt::format("; on each broker: {}", text);
-}
-
-// "load, emptied broker": why moves are made, each once.
-std::string ReasonsText(const BalancePlan& plan) {
-  std::string text;
-  MoveReason last = MoveReason::kNone;
-  for (const BalanceMove& move : plan.moves) {
-    const std::string_view name = Name(move.reason);
-    if (move.reason == last || text.find(name) != std::string::npos) continue;
-    last = move.reason;
-    text += fmt::format("{}{}", text.empty() ? "" : ", ", name);
-  }
-  return text;
-}
 
 // FNV-1a: an id to be typed, no secret.
 std::string Digest(std::string_view text) {
@@ -96,26 +63,27 @@ class Steps {
 
   void Blocks(const BalancePlan& plan) {
     if (!plan.load_waits.empty()) {
-      PlannedStep& step = Add("ReassignPartitions", "loads are to be even", std::nullopt);
+      PlannedStep& step =
+          Add("ReassignPartitions", "the load of the brokers should be balanced", std::nullopt);
       step.shown.blocked_by = plan.load_waits;
       step.awaited = true;
     }
     for (const BalanceBlock& block : plan.blocks) {
       if (block.reason == MoveReason::kEmptied) continue;
-      Add("ReassignPartitions", "replicas are not where they are asked to be", std::nullopt)
-          .shown.blocked_by = block.why;
+      Add("ReassignPartitions", "some replicas need to be moved or added", std::nullopt).shown.blocked_by =
+          block.why;
     }
   }
 
   // What is begun of the plan, and what waits; `id`: of the plan that was approved, or "".
   void Go(const BalancePlan& plan, const BalanceWave& wave, const std::string& id) {
-    const std::string reason = fmt::format("{}: {} moves, {}{}{}", ReasonsText(plan), plan.moves.size(),
-                                           BytesText(static_cast<double>(plan.bytes)), LoadsText(plan),
-                                           id.empty() ? "" : fmt::format("; plan {} is approved", id));
+    std::string reason = BalanceSummary(plan);
+    if (!id.empty()) reason += fmt::format("; plan {} is approved", id);
     ReassignPartitions moves = MovesOf(plan, wave, /*empties=*/false);
     if (!moves.moves.empty()) {
-      std::string now = fmt::format("{} now of {}", moves.moves.size(), reason);
-      Add("ReassignPartitions", std::move(now), std::move(moves));
+      if (wave.waiting > 0)
+        reason += fmt::format("; the first batch has {}", CountText(moves.moves.size(), "partition"));
+      Add("ReassignPartitions", std::move(reason), std::move(moves));
     } else if (wave.waiting > 0) {
       PlannedStep& step = Add("ReassignPartitions", reason, std::nullopt);
       step.shown.blocked_by = wave.waits_for;
@@ -125,15 +93,16 @@ class Steps {
   void Elect(const BalanceWave& wave) {
     if (wave.elect.partitions.empty()) return;
     Add("ElectLeaders",
-        fmt::format("{} partitions are led by another than their preferred replica",
-                    wave.elect.partitions.size()),
+        fmt::format("the preferred replica takes over the leadership of {}",
+                    CountText(wave.elect.partitions.size(), "partition")),
         wave.elect);
   }
 
   // Nothing is left to begin, something is still being copied.
   void Await(const BalanceWave& wave) {
-    PlannedStep& step = Add("ReassignPartitions", "all that was planned has begun", std::nullopt);
-    step.shown.blocked_by = fmt::format("{} partitions are being copied, {} in all", wave.under_way,
+    PlannedStep& step = Add("ReassignPartitions", "all planned moves have started", std::nullopt);
+    step.shown.blocked_by = fmt::format("the brokers are still copying {} with a total size of {}",
+                                        CountText(wave.under_way, "partition"),
                                         BytesText(static_cast<double>(wave.bytes_under_way)));
     step.awaited = true;
   }
@@ -146,14 +115,16 @@ class Steps {
     const std::string object = fmt::format("Broker/{}", fmt::join(ids, ","));
     ReassignPartitions moves = MovesOf(plan, wave, /*empties=*/true);
     if (!moves.moves.empty()) {
-      std::string reason =
-          fmt::format("{} of {} replicas move to the brokers that stay", moves.moves.size(), left);
+      std::string reason = fmt::format("the operator moves {} of {} to the remaining brokers",
+                                       moves.moves.size(), CountText(left, "replica"));
       PlannedStep& step = Add("MoveReplicas", std::move(reason), std::move(moves));
       step.shown.object = object;
       step.background = false;
       return;
     }
-    PlannedStep& wait = Add("MoveReplicas", fmt::format("{} replicas are still there", left), std::nullopt);
+    PlannedStep& wait = Add(
+        "MoveReplicas",
+        fmt::format("{} must still move to the remaining brokers", CountText(left, "replica")), std::nullopt);
     wait.shown.object = object;
     wait.background = false;
     const auto block = std::find_if(plan.blocks.begin(), plan.blocks.end(),
@@ -162,17 +133,16 @@ class Steps {
       wait.shown.blocked_by = block->why;
       return;
     }
-    wait.shown.blocked_by = wave.waiting > 0 ? wave.waits_for : "they are on their way";
+    wait.shown.blocked_by = wave.waiting > 0 ? wave.waits_for : "the replicas are being copied";
     wait.awaited = wave.waiting == 0 || wave.under_way > 0 || wave.held;
   }
 
   void AskApproval(const BalancePlan& plan, const std::string& id) {
-    Add("ReassignPartitions",
-        fmt::format("plan {}: {}: {} moves, {}{}", id, ReasonsText(plan), plan.moves.size(),
-                    BytesText(static_cast<double>(plan.bytes)), LoadsText(plan)),
-        std::nullopt)
-        .shown.blocked_by =
-        fmt::format("it waits for approval: set the annotation {} to {}", resources::kApproveAnnotation, id);
+    PlannedStep& step =
+        Add("ReassignPartitions", fmt::format("{}; this is plan {}", BalanceSummary(plan), id), std::nullopt);
+    step.shown.blocked_by =
+        fmt::format("the plan has not started because it waits for approval; set the annotation {} to {}",
+                    resources::kApproveAnnotation, id);
   }
 
   void Throttle(AlterConfigs changes) {
@@ -181,8 +151,9 @@ class Steps {
         std::any_of(changes.changes.begin(), changes.changes.end(),
                     [](const AlterConfigs::Change& change) { return change.value.has_value(); });
     Add("AlterConfigs",
-        sets ? "their replicas are copied no faster than spec.balance.throttle says"
-             : "no replicas of them are copied any more",
+        sets ? "the replication throttle from spec.balance.throttle is applied to the topics that are being "
+               "copied"
+             : "the replication throttle is removed from the topics whose copies have finished",
         std::move(changes));
   }
 
@@ -208,7 +179,8 @@ class Steps {
 
 bool MovesForLoad(const BalancePlan& plan) {
   return std::any_of(plan.moves.begin(), plan.moves.end(), [](const BalanceMove& move) {
-    return move.reason == MoveReason::kLoad || move.reason == MoveReason::kLeaders;
+    return move.reason == MoveReason::kTraffic || move.reason == MoveReason::kLoad ||
+           move.reason == MoveReason::kLeaders;
   });
 }
 
@@ -266,7 +238,7 @@ void Hold(const BalancePlan& plan, BalanceWave& wave) {
   wave.waiting += wave.begun.size();
   wave.begun.clear();
   wave.reassign.moves.clear();
-  wave.waits_for = "the throttle is being set";
+  wave.waits_for = "the replication throttle must be set first";
   wave.held = true;
 }
 

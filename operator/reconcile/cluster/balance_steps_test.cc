@@ -12,8 +12,8 @@ namespace {
 // All of a topic's 4 partitions of 1 GiB are on broker 0.
 constexpr char kUneven[] = R"(broker 0
 broker 1
-topic orders in=8M
-orders-0..3 over=0 bytes=1G
+topic orders
+orders-0..3 over=0 bytes=1G in=2M
 )";
 
 class BalanceStepsTest : public testing::Test {
@@ -46,11 +46,10 @@ TEST_F(BalanceStepsTest, NothingToDo) { EXPECT_EQ(Text("broker 0\ntopic a\na-0 0
 
 TEST_F(BalanceStepsTest, MovesAreBegunAndTheirEffectIsShown) {
   const BalanceSteps planned = Plan(kUneven);
-  EXPECT_EQ(
-      ToText(planned.steps),
-      "ReassignPartitions Cluster/quickstart: 2 now of load: 2 moves, 2.0 GiB; on each broker: replicas 0 "
-      "to 4, then 2 to 2; bytes 0 B to 4.0 GiB, then 2.0 GiB to 2.0 GiB; bytes in/s 0 B to 8.0 MiB, then "
-      "4.0 MiB to 4.0 MiB; leaders 0 to 4, then 2 to 2\n");
+  EXPECT_EQ(ToText(planned.steps),
+            "ReassignPartitions Cluster/quickstart: the plan reassigns 2 partitions and copies 2.0 GiB to "
+            "even out replicas; each broker will have 2 replicas (now 0 to 4), 2 leaders (now 0 to 4), 2.0 "
+            "GiB of data (now 0 B to 4.0 GiB) and 4.0 MiB/s from producers (now 0 B/s to 8.0 MiB/s)\n");
   const auto& action = std::get<ReassignPartitions>(*planned.steps[0].action);
   ASSERT_EQ(action.moves.size(), 2U);
   EXPECT_EQ(action.moves[0].topic, "orders");
@@ -65,23 +64,23 @@ TEST_F(BalanceStepsTest, NoMoreAtOnceThanAsked) {
       "orders-1..3 over=0 bytes=1G\n",
       R"({"maxMovesInFlight":1})");
   ASSERT_EQ(next.steps.size(), 1U);
-  EXPECT_EQ(next.steps[0].shown.blocked_by, "1 partitions are being copied, 1 wait");
+  EXPECT_EQ(next.steps[0].shown.blocked_by,
+            "the operator is copying 1 partition and will start 1 more move afterwards");
   EXPECT_TRUE(next.steps[0].awaited);
 }
 
 TEST_F(BalanceStepsTest, WhatIsUnderWayIsAwaited) {
-  EXPECT_EQ(
-      Text("broker 0\nbroker 1\ntopic a\na-0 1,0 adding=1 removing=0 isr=0 leader=0 bytes=1G\na-1 0 "
-           "bytes=1G\n"),
-      "ReassignPartitions Cluster/quickstart: all that was planned has begun | blocked: 1 partitions are "
-      "being copied, 1.0 GiB in all\n");
+  EXPECT_EQ(Text("broker 0\nbroker 1\ntopic a\na-0 1,0 adding=1 removing=0 isr=0 leader=0 bytes=1G\na-1 0 "
+                 "bytes=1G\n"),
+            "ReassignPartitions Cluster/quickstart: all planned moves have started | blocked: the brokers "
+            "are still copying 1 partition with a total size of 1.0 GiB\n");
 }
 
 TEST_F(BalanceStepsTest, OffMovesOnlyWhatHasTo) {
   constexpr char kOff[] = R"({"mode":"Off"})";
   EXPECT_EQ(Text(kUneven, kOff), "");
   EXPECT_EQ(Text(std::string(kUneven) + "broker 2\norders-4 2 bytes=1G\ndrain 2\n", kOff),
-            "MoveReplicas Broker/2: 1 of 1 replicas move to the brokers that stay\n");
+            "MoveReplicas Broker/2: the operator moves 1 of 1 replica to the remaining brokers\n");
 }
 
 TEST_F(BalanceStepsTest, APlanWaitsForItsApprovalAndOneIsGoodForOnePlan) {
@@ -89,8 +88,10 @@ TEST_F(BalanceStepsTest, APlanWaitsForItsApprovalAndOneIsGoodForOnePlan) {
   const BalanceSteps asked = Plan(kUneven, kApprove);
   ASSERT_EQ(asked.steps.size(), 1U);
   const std::string id = asked.status.plan;
-  EXPECT_EQ(asked.steps[0].shown.blocked_by,
-            "it waits for approval: set the annotation dohle.dev/approve to " + id);
+  EXPECT_EQ(
+      asked.steps[0].shown.blocked_by,
+      "the plan has not started because it waits for approval; set the annotation dohle.dev/approve to " +
+          id);
   EXPECT_NE(asked.steps[0].shown.reason.find("plan " + id), std::string::npos);
   EXPECT_EQ(asked.steps[0].action, nullptr);
   // Another is not this one, and sizes don't matter.
@@ -124,8 +125,8 @@ TEST_F(BalanceStepsTest, WhatBlocksIsTold) {
   const BalanceSteps drain = Plan("broker 0\nbroker 1\nbroker 2\ntopic a\na-0 0,1,2\ndrain 2\n");
   EXPECT_EQ(
       ToText(drain.steps),
-      "MoveReplicas Broker/2: 1 replicas are still there | blocked: 2 brokers are left, topic a asks for "
-      "3 replicas\n");
+      "MoveReplicas Broker/2: 1 replica must still move to the remaining brokers | blocked: topic a needs 3 "
+      "replicas, but only 2 brokers would remain; keep more brokers or lower the replication factor\n");
   EXPECT_FALSE(drain.steps[0].background || drain.steps[0].awaited) << "somebody has to do something";
   const BalanceSteps racks = Plan("broker 0 rack=a\nbroker 1 rack=b fenced\ntopic a\na-0 0,2\n");
   ASSERT_FALSE(racks.steps.empty());
@@ -137,12 +138,13 @@ TEST_F(BalanceStepsTest, ABrokerIsEmptiedWhateverElseIsAskedOfReplicas) {
   for (const char* balance : {"{}", R"({"mode":"Off"})", R"({"mode":"Approve"})"}) {
     const BalanceSteps planned = Plan(kDrain, balance);
     EXPECT_EQ(ToText(planned.steps),
-              "MoveReplicas Broker/2: 1 of 1 replicas move to the brokers that stay\n");
+              "MoveReplicas Broker/2: the operator moves 1 of 1 replica to the remaining brokers\n");
     EXPECT_FALSE(planned.steps[0].background);
   }
   EXPECT_EQ(Text("broker 0\nbroker 1\nbroker 2\ntopic a\na-0 1,2,0 adding=1 removing=2 isr=2,0 leader=2\n"
                  "drain 2\n"),
-            "MoveReplicas Broker/2: 1 replicas are still there | blocked: they are on their way\n");
+            "MoveReplicas Broker/2: 1 replica must still move to the remaining brokers | blocked: the "
+            "replicas are being copied\n");
   // The disk takes it, though not within the limits; then it doesn't.
   const auto full = [](int free) {
     return fmt::format(
@@ -151,13 +153,15 @@ TEST_F(BalanceStepsTest, ABrokerIsEmptiedWhateverElseIsAskedOfReplicas) {
         free);
   };
   EXPECT_EQ(Text(full(7)),
-            "MoveReplicas Broker/1: 1 of 1 replicas move to the brokers that stay\n"
-            "ReassignPartitions Cluster/quickstart: replicas are not where they are asked to be | blocked: "
-            "broker 0 has more than 85 % of its disk in use and no other has room\n");
+            "MoveReplicas Broker/1: the operator moves 1 of 1 replica to the remaining brokers\n"
+            "ReassignPartitions Cluster/quickstart: some replicas need to be moved or added | blocked: "
+            "the disk of broker 0 is more than 85 % full, and no other broker has room for its replicas; add "
+            "a broker or enlarge the volumes\n");
   const std::vector<PlannedStep> steps = Plan(full(5)).steps;
-  EXPECT_EQ(ToText(std::vector<PlannedStep>{steps.at(0)}),
-            "MoveReplicas Broker/1: 1 replicas are still there | blocked: a-1 has no place for a replica "
-            "(emptied broker): no broker that serves has room for it\n");
+  EXPECT_EQ(
+      ToText(std::vector<PlannedStep>{steps.at(0)}),
+      "MoveReplicas Broker/1: 1 replica must still move to the remaining brokers | blocked: no available "
+      "broker has room for a replica of partition a-1; add a broker or enlarge the volumes\n");
 }
 
 TEST_F(BalanceStepsTest, OnOneFullDiskBrokersAreEmptiedAsFarAsItTakesTheCopies) {
@@ -167,12 +171,12 @@ TEST_F(BalanceStepsTest, OnOneFullDiskBrokersAreEmptiedAsFarAsItTakesTheCopies) 
         "bytes=1G\ndrain 1\n",
         free);
   };
-  EXPECT_EQ(Text(scene(3)), "MoveReplicas Broker/1: 1 of 1 replicas move to the brokers that stay\n");
+  EXPECT_EQ(Text(scene(3)),
+            "MoveReplicas Broker/1: the operator moves 1 of 1 replica to the remaining brokers\n");
   const BalanceSteps full = Plan(scene(1));
-  EXPECT_EQ(
-      ToText(full.steps),
-      "MoveReplicas Broker/1: 1 replicas are still there | blocked: the disk of broker 0 has no room for "
-      "a-1 (1.0 GiB) yet\n");
+  EXPECT_EQ(ToText(full.steps),
+            "MoveReplicas Broker/1: 1 replica must still move to the remaining brokers | blocked: the disk "
+            "of broker 0 does not yet have room for partition a-1 (1.0 GiB)\n");
   EXPECT_FALSE(full.steps[0].awaited);
 }
 
@@ -194,10 +198,11 @@ constexpr char kMoving[] =
 constexpr char kThrottled[] = R"({"throttle":"50M"})";
 
 TEST_F(BalanceStepsTest, TheThrottleComesFirstAndGoesLast) {
-  EXPECT_EQ(ConfigsText(Plan(kUneven, kThrottled)), "brokers 50000000\nwait: the throttle is being set\n");
+  EXPECT_EQ(ConfigsText(Plan(kUneven, kThrottled)),
+            "brokers 50000000\nwait: the replication throttle must be set first\n");
   const ThrottleSight set = {.ours = 50'000'000};
   EXPECT_EQ(ConfigsText(Plan(kUneven, kThrottled, set)),
-            "brokers 50000000\nwait: the throttle is being set\n")
+            "brokers 50000000\nwait: the replication throttle must be set first\n")
       << "what topics have isn't known yet";
   throttled_topics_.emplace();
   const std::string begun = ConfigsText(Plan(kUneven, kThrottled, set));
@@ -208,7 +213,7 @@ TEST_F(BalanceStepsTest, TheThrottleComesFirstAndGoesLast) {
   EXPECT_EQ(ConfigsText(Plan(kMoving, kThrottled, set)),
             "brokers 50000000\nlate leader.replication.throttled.replicas=unset\n"
             "late follower.replication.throttled.replicas=unset\n"
-            "wait: 1 partitions are being copied, 1.0 GiB in all\n");
+            "wait: the brokers are still copying 1 partition with a total size of 1.0 GiB\n");
   constexpr char kDone[] = "broker 0\nbroker 1\ntopic orders\norders-0 1\norders-1 0\n";
   throttled_topics_ = Topics{{"orders", "*"}, {"theirs", "0:1"}};
   EXPECT_EQ(ConfigsText(Plan(kDone, kThrottled, set)),
@@ -313,16 +318,11 @@ TEST_F(BalanceStepsTest, WhatTheNetworkHasToSpareIsForCopies) {
 }
 
 TEST_F(BalanceStepsTest, TheBusiestBrokerIsThatOfClientsAndOfReplicasThatWereThereBefore) {
-  const TopologyText text(
-      "broker 0\nbroker 1\nbroker 2\ntopic a\na-0 0,1,2 adding=2\na-1 1,0\ntopic idle\nidle-0 2,1\n");
-  const auto traffic = [](const std::string& topic) {
-    return topic == "a" ? TopicTraffic{.in = 10, .out = 6} : TopicTraffic{};
-  };
-  // Each of two partitions gets 5 a second, and has one follower: 3 to readers, 5 to that.
-  EXPECT_EQ(BusiestBroker(text.topology, traffic), 10);
-  const auto read = [](const std::string&) { return TopicTraffic{.in = 2, .out = 60}; };
-  EXPECT_EQ(BusiestBroker(text.topology, read), 62);
-  EXPECT_EQ(BusiestCopier(text.topology, traffic), 5) << "what broker 2 gets, and broker 0 sends";
+  TopologyText text("broker 0\nbroker 1\nbroker 2\ntopic a\na-0 0,1,2 adding=2 in=9 out=3\na-1 1,0 in=4\n");
+  EXPECT_EQ(BusiestBroker(text.topology), 13) << "Brokers 0 and 1 receive the writes to both partitions.";
+  EXPECT_EQ(BusiestCopier(text.topology), 9) << "Broker 2 receives the writes to the hot partition.";
+  text.topology.partitions[0].recent_traffic.out_bytes_per_second = 60;
+  EXPECT_EQ(BusiestBroker(text.topology), 69) << "Broker 0 sends to consumers and to one existing follower.";
 }
 
 TEST_F(BalanceStepsTest, AThrottleOfOthersIsLeftAlone) {
@@ -335,7 +335,7 @@ TEST_F(BalanceStepsTest, AThrottleThatIsntWantedAnyMoreGoesThoughReplicasMove) {
   EXPECT_EQ(ConfigsText(Plan(kMoving, "{}", {.ours = 7})),
             "brokers 7\norders leader.replication.throttled.replicas=unset\n"
             "orders follower.replication.throttled.replicas=unset\n"
-            "wait: 1 partitions are being copied, 1.0 GiB in all\n");
+            "wait: the brokers are still copying 1 partition with a total size of 1.0 GiB\n");
 }
 
 }  // namespace

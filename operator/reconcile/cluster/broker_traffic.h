@@ -1,54 +1,63 @@
-// What clients bring the brokers of Clusters, measured between two looks at the brokers' pages: what copying
-// has to leave room for (replication_throttle.h). One executor.
+// Measures the client traffic of every partition of every Cluster by reading the brokers' metrics pages. The
+// balance planner and the replication throttle use the result. All calls must come from one executor.
 #pragma once
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 #include "lib/env/task.h"
-#include "operator/reconcile/balancing/replication_throttle.h"
+#include "operator/reconcile/balancing/traffic_history.h"
+#include "operator/reconcile/balancing/traffic_page.h"
 #include "operator/reconcile/cluster/pod_state.h"
-#include "operator/reconcile/topic/broker_bytes.h"
 
 namespace dohle::reconcile {
 
-// The bytes of each topic by the page of the broker at a Pod's address, since it began.
-using AskTraffic = std::function<env::Task<StatusOr<StringMap<TopicBytes>>>(std::string pod_ip)>;
+// Reads the metrics page of the broker at a Pod's address.
+using AskTraffic = std::function<env::Task<StatusOr<TrafficPage>>(std::string pod_ip)>;
 
-// Over HTTP. Both outlive what is made.
+// Returns an AskTraffic that uses HTTP. Both arguments must outlive the result.
 AskTraffic AskTrafficOver(env::Transport& transport, env::Executor& executor);
 
-inline constexpr absl::Duration kTrafficLookInterval = absl::Seconds(5);
-// Until the second look, which is the first that tells anything.
-inline constexpr absl::Duration kFirstTrafficLookInterval = absl::Milliseconds(900);
+// The shortest time between two rounds of reading. It is a little less than kClusterResync, so that every
+// reconcile of a Cluster at rest takes a sample. It grows with the number of partitions (look_interval.h),
+// which bounds the number of bytes that are read per second.
+inline constexpr absl::Duration kTrafficSampleInterval = absl::Seconds(8);
+// The second round may follow sooner, because the throttle has no rates until then.
+inline constexpr absl::Duration kFirstTrafficSampleInterval = absl::Milliseconds(900);
 
 class BrokerTraffic {
  public:
-  // Nobody is asked if `ask` is empty. The clock outlives it.
+  // If `ask` is empty, all partitions count as idle. `clock` must outlive this object.
   BrokerTraffic(AskTraffic ask, const env::Clock& clock) : ask_(std::move(ask)), clock_(clock) {}
 
-  // Whether anything is copied that has to leave room. Else nobody is asked: pages may be long.
-  void Need(const k8s::ObjectName& cluster, bool needed);
-  bool Needed(const k8s::ObjectName& cluster) const { return clusters_.contains(cluster); }
-  // Asks the brokers that are ready, if it is needed and due.
-  env::Task<void> Look(k8s::ObjectName cluster, std::vector<PodState> pods);
-  // Of a topic, between the last two looks; zero: idle or not known yet.
-  TopicTraffic Of(const k8s::ObjectName& cluster, const std::string& topic) const;
+  // Reads the pages of the brokers that serve if a round is due, and then fills in the traffic of `topology`
+  // (TrafficHistory::Fill). The partitions of a broker that does not answer keep their rates. `topology` must
+  // outlive the task, and only one task may run for a Cluster at a time.
+  env::Task<void> Measure(k8s::ObjectName cluster, std::vector<PodState> pods, Topology* topology);
   void Forget(const k8s::ObjectName& cluster) { clusters_.erase(cluster); }
 
  private:
-  struct Cluster {
-    env::MonotonicTime due;
-    bool looked = false;
-    TopicByteRates rates;
+  struct Reading {
+    env::MonotonicTime time;
+    TrafficPage page;
   };
+  struct Cluster {
+    std::string id;  // The Kafka cluster id.
+    env::MonotonicTime due;
+    std::map<std::string, Reading> readings;  // The last page of each broker, by the uid of its Pod.
+    std::vector<TrafficSample> samples;       // The samples of the round in progress.
+    TrafficHistory history;
+  };
+  env::Task<void> Read(PodState pod, std::shared_ptr<Cluster> cluster);
+
   const AskTraffic ask_;
   const env::Clock& clock_;
-  std::map<k8s::ObjectName, Cluster> clusters_;  // where it is needed
+  std::map<k8s::ObjectName, std::shared_ptr<Cluster>> clusters_;
 };
 
 }  // namespace dohle::reconcile

@@ -2,75 +2,63 @@
 
 #include <gtest/gtest.h>
 
-#include <map>
-
 #include "lib/env/sim/sim_world.h"
+#include "operator/reconcile/balancing/test_topology.h"
 
 namespace dohle::reconcile {
 namespace {
 
+// Broker N leads partition N of topic "t" and receives 1,000 * (N + 1) bytes per second.
 class BrokerTrafficTest : public testing::Test {
  protected:
-  env::Task<StatusOr<StringMap<TopicBytes>>> Ask(std::string pod_ip) {
-    ++asked_;
-    if (!pages_.contains(pod_ip)) co_return MakeStatus(StatusCode::kUnavailable, "it doesn't answer");
-    co_return pages_.at(pod_ip);
+  env::Task<StatusOr<TrafficPage>> Ask(std::string pod_ip) {
+    ++requests_;
+    if (pod_ip == silent_pod_) co_return MakeStatus(StatusCode::kUnavailable, "the broker does not answer");
+    const int broker = std::stoi(pod_ip);
+    TrafficPage page;
+    TrafficPage::Partition& partition = page.topics["t"].partitions[broker];
+    partition.bytes_in = 1000.0 * (broker + 1) * absl::ToDoubleSeconds(node_.env().clock.Now() - start_);
+    co_return page;
   }
-  void Look(std::vector<PodState> pods) {
-    env::Spawn(*node_.env().executors[0], traffic_.Look(name_, std::move(pods)));
-    world_.RunFor(absl::Milliseconds(1));
-  }
-  static PodState Pod(const std::string& name, bool ready = true) {
-    PodState pod;
-    pod.name = pod.pod_ip = pod.uid = name;
-    pod.ready = ready;
-    return pod;
+
+  // Measures and then lets `pause` pass.
+  void Measure(absl::Duration pause) {
+    std::vector<PodState> pods(2);
+    for (size_t i = 0; i < pods.size(); ++i) {
+      pods[i].broker = NodeId(static_cast<int32_t>(i));
+      pods[i].pod_ip = pods[i].uid = std::to_string(i);
+      pods[i].ready = true;
+    }
+    env::Spawn(*node_.env().executors[0], traffic_.Measure({"ns", "quickstart"}, pods, &topology_));
+    world_.RunFor(pause);
   }
 
   env::SimWorld world_{1};
   env::SimNode& node_ = world_.AddNode("operator");
-  const k8s::ObjectName name_{"ns", "quickstart"};
-  std::map<std::string, StringMap<TopicBytes>> pages_;
-  int asked_ = 0;
+  const env::MonotonicTime start_ = node_.env().clock.Now();
+  Topology topology_ = TopologyText("broker 0\nbroker 1\ntopic t\nt-0..1 over=0,1\n").topology;
+  std::string silent_pod_;
+  int requests_ = 0;
   BrokerTraffic traffic_{[this](std::string pod_ip) { return Ask(std::move(pod_ip)); }, node_.env().clock};
 };
 
-TEST_F(BrokerTrafficTest, OfAllBrokersBetweenTwoLooks) {
-  const std::vector<PodState> pods = {Pod("a"), Pod("b"), Pod("c", false)};
-  pages_["a"]["t"] = {1000, 0};
-  pages_["b"]["t"] = {0, 500};
-  Look(pods);
-  EXPECT_EQ(asked_, 0) << "nothing is copied";
-  traffic_.Need(name_, true);
-  Look(pods);
-  EXPECT_EQ(traffic_.Of(name_, "t").in, 0) << "not known yet";
-  EXPECT_EQ(asked_, 2);
-  world_.RunFor(absl::Seconds(1));
-  pages_["a"]["t"] = {2001, 0};
-  Look(pods);
-  EXPECT_NEAR(traffic_.Of(name_, "t").in, 1000, 1) << "soon known at first";
-  world_.RunFor(absl::Seconds(1));
-  Look(pods);
-  EXPECT_EQ(asked_, 4) << "not due yet";
-  world_.RunFor(absl::Seconds(4));
-  pages_["a"]["t"] = {7002, 0};
-  pages_["b"]["t"] = {0, 5501};
-  Look(pods);
-  EXPECT_NEAR(traffic_.Of(name_, "t").in, 1000, 1);
-  EXPECT_NEAR(traffic_.Of(name_, "t").out, 1000, 1);
-  EXPECT_EQ(traffic_.Of(name_, "another").in, 0);
-  EXPECT_EQ(traffic_.Of({"ns", "another"}, "t").in, 0);
+TEST_F(BrokerTrafficTest, MeasuresEachPartitionAndKeepsTheRatesOfASilentBroker) {
+  Measure(absl::Seconds(1));
+  Measure(absl::Seconds(10));
+  EXPECT_NEAR(topology_.partitions[1].recent_traffic.in_bytes_per_second, 2000, 1);
+  EXPECT_TRUE(topology_.traffic_pending);
+  for (int i = 0; i < 4; ++i) Measure(absl::Seconds(10));
+  silent_pod_ = "1";
+  for (int i = 0; i < 10; ++i) Measure(absl::Seconds(10));
+  EXPECT_FALSE(topology_.traffic_pending);
+  EXPECT_NEAR(topology_.partitions[0].steady_traffic.in_bytes_per_second, 1000, 1);
+  EXPECT_NEAR(topology_.partitions[1].steady_traffic.in_bytes_per_second, 2000, 1);
+}
 
-  // One that is gone brings nothing more.
-  world_.RunFor(kTrafficLookInterval);
-  Look({Pod("b")});
-  EXPECT_EQ(traffic_.Of(name_, "t").in, 0);
-  EXPECT_GT(asked_, 6);
-  traffic_.Need(name_, false);
-  asked_ = 0;
-  world_.RunFor(kTrafficLookInterval);
-  Look(pods);
-  EXPECT_EQ(asked_, 0);
+TEST_F(BrokerTrafficTest, FrequentReconcilesAndFencedBrokersCauseNoRequests) {
+  topology_.brokers[1].fenced = true;
+  for (int i = 0; i < 40; ++i) Measure(absl::Milliseconds(200));
+  EXPECT_EQ(requests_, 2);
 }
 
 }  // namespace

@@ -149,7 +149,7 @@ env::Task<ClusterSighting> ClusterReconciler::See(Ref cluster) {
   }
   const std::vector<PodState> with_version = LivePods(*cluster, parts_.live(cluster->meta.name));
   const std::vector<std::string> versions = co_await versions_.Of(cluster->meta.name, with_version);
-  co_await traffic_.Look(cluster->meta.name, pods);
+  if (seen.facts_status.ok()) co_await traffic_.Measure(cluster->meta.name, pods, &seen.topology);
   if (parts_.options.addressing == resources::Addressing::kDns) {
     const LiveObjects before = parts_.live(cluster->meta.name);
     seen.racks = co_await FindRacks(&parts_.client, cluster, before);
@@ -261,11 +261,8 @@ BalanceSteps ClusterReconciler::PlanMoves(const ClusterResource& cluster, const 
   // Nobody would set a throttle that could be waited for.
   if (cluster.spec.paused || formation.quorum.standalone()) none.permitted = throttle.awaited_by;
   if (!seen.facts_status.ok() || cluster.spec.hibernated || formation.quorum.standalone()) return none;
-  if (traffic_.Needed(cluster.meta.name)) {
-    const auto traffic = [&](const std::string& topic) { return traffic_.Of(cluster.meta.name, topic); };
-    throttle.busiest_broker = BusiestBroker(seen.topology, traffic);
-    throttle.to_keep_up = BusiestCopier(seen.topology, traffic);
-  }
+  throttle.busiest_broker = BusiestBroker(seen.topology);
+  throttle.to_keep_up = BusiestCopier(seen.topology);
   const bool all_ready = std::all_of(seen.pods.begin(), seen.pods.end(),
                                      [](const PodState& pod) { return pod.ready && !pod.deleting; });
   // Replicas don't move during a roll, so it takes no throttle for them either.
@@ -283,8 +280,6 @@ BalanceSteps ClusterReconciler::PlanMoves(const ClusterResource& cluster, const 
     goals->moved = trail.moved();
   }
   BalanceSteps planned = PlanBalance(cluster, seen.topology, std::move(goals), throttle);
-  traffic_.Need(cluster.meta.name,
-                cluster.spec.balance.throttle == api::kAutoThrottle && planned.throttle > 0);
   if (leaves || !settled) planned.status = std::move(none.status);
   planned.permitted.merge(none.permitted);
   for (const PlannedStep& step : planned.steps) {

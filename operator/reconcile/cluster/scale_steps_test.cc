@@ -57,7 +57,7 @@ TEST_F(ScaleStepsTest, InGoesOneStepAfterTheOther) {
   topology_->quorum.observers.clear();
   EXPECT_EQ(Plan(Of(3)),
             "RemoveVoter Broker/3: it leaves, is gone, or isn't to vote any more\n"
-            "MoveReplicas Broker/3: 2 of 2 replicas move to the brokers that stay\n");
+            "MoveReplicas Broker/3: the operator moves 2 of 2 replicas to the remaining brokers\n");
   topology_->quorum.voters.erase(topology_->quorum.voters.begin() + 2);
   for (PartitionPlace& partition : topology_->partitions) {
     if (partition.index == 1) continue;
@@ -66,7 +66,8 @@ TEST_F(ScaleStepsTest, InGoesOneStepAfterTheOther) {
     partition.removing = {NodeId(3)};
   }
   EXPECT_EQ(Plan(Of(3)),
-            "MoveReplicas Broker/3: 2 replicas are still there | blocked: they are on their way\n");
+            "MoveReplicas Broker/3: 2 replicas must still move to the remaining brokers | blocked: the "
+            "replicas are being copied\n");
   for (PartitionPlace& partition : topology_->partitions) {
     partition.adding.clear();
     partition.removing.clear();

@@ -45,8 +45,12 @@ struct BrokerPlace {
 struct TopicPlace {
   std::string name;
   TopicId id;
-  int32_t min_in_sync_replicas = 1;                          // what holds for it, wherever it is set
-  double bytes_in_per_second = 0, bytes_out_per_second = 0;  // of the whole topic; 0 = idle or unknown
+  int32_t min_in_sync_replicas = 1;  // what holds for it, wherever it is set
+};
+
+// What producers write to a partition and what consumers read from it. Replication is not included.
+struct ClientTraffic {
+  double in_bytes_per_second = 0, out_bytes_per_second = 0;
 };
 
 struct PartitionPlace {
@@ -58,6 +62,9 @@ struct PartitionPlace {
   Replicas adding, removing;  // of a reassignment that is under way; both empty if there is none
   int64_t bytes = 0;          // of its largest replica
   int64_t copied_bytes = 0;   // The bytes that the replicas in `adding` have copied so far, added up.
+  // TrafficHistory::Fill sets both. The steady traffic ignores spikes, and the recent traffic is the last
+  // sample.
+  ClientTraffic steady_traffic, recent_traffic;
 
   // Returns the number of replicas without those that a reassignment is still adding.
   int32_t replication_factor() const { return static_cast<int32_t>(replicas.size() - adding.size()); }
@@ -88,6 +95,8 @@ struct Topology {
   std::vector<BrokerPlace> brokers;  // that are registered, fenced ones too; by id, ascending
   std::vector<TopicPlace> topics;
   std::vector<PartitionPlace> partitions;  // by topic, then by index
+  // True while the steady traffic of some partition is still being measured. It is 0 until then.
+  bool traffic_pending = false;
   QuorumPlace quorum;
   // Dynamic settings of all brokers; nothing = unknown.
   std::optional<std::map<std::string, std::string>> broker_defaults;

@@ -42,9 +42,12 @@ TEST(TopicReplicationTest, GrowsIntoOtherRacksAndLeavesOtherTopicsAlone) {
 }
 
 TEST(TopicReplicationTest, WhatCantBeHadIsSaid) {
-  EXPECT_EQ(Plan(kThree, {{"t", 4}}), "there are 3 brokers, topic t asks for 4 replicas");
-  EXPECT_EQ(Plan("broker 0\nbroker 1 fenced\ntopic t\nt-0 0\n", {{"t", 2}}),
-            "t-0 has no place for a replica (replication factor): no broker that serves has room for it");
+  EXPECT_EQ(Plan(kThree, {{"t", 4}}),
+            "topic t needs 4 replicas, but the cluster has only 3 brokers; add brokers or lower the "
+            "replication factor");
+  EXPECT_EQ(
+      Plan("broker 0\nbroker 1 fenced\ntopic t\nt-0 0\n", {{"t", 2}}),
+      "no available broker has room for a replica of partition t-0; add a broker or enlarge the volumes");
   EXPECT_EQ(Plan("broker 0\nbroker 1\ntopic t\nt-0 0,1 leader=none isr=1\n", {{"t", 1}}),
             "t-0 has no leader: replicas are added and dropped when there is one");
 }

@@ -1,0 +1,82 @@
+#include "operator/reconcile/balancing/balance_summary.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "operator/reconcile/balancing/message_text.h"
+#include "operator/reconcile/byte_size_text.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// Returns "a", "a and b" or "a, b and c". `items` must not be empty.
+std::string JoinWithAnd(const std::vector<std::string>& items) {
+  if (items.size() == 1) return items.front();
+  return fmt::format("{} and {}", fmt::join(items.begin(), items.end() - 1, ", "), items.back());
+}
+
+std::string_view PurposeOf(MoveReason reason) {
+  switch (reason) {
+    case MoveReason::kReplicationFactor:
+      return "change replication factors";
+    case MoveReason::kRacks:
+      return "spread replicas over racks";
+    case MoveReason::kEmptied:
+      return "drain brokers";
+    case MoveReason::kDiskSpace:
+      return "free disk space";
+    case MoveReason::kTraffic:
+      return "even out client traffic";
+    case MoveReason::kLeaders:
+      return "spread leaders";
+    case MoveReason::kNone:
+    case MoveReason::kLoad:
+      break;
+  }
+  return "even out replicas";
+}
+
+// Returns "2 to 4", or "2" if all brokers have the same load.
+std::string RangeText(Load load, const LoadSpread& spread) {
+  const auto text = [&](double value) {
+    if (load == Load::kReplicas || load == Load::kLeaders) return fmt::format("{:.0f}", value);
+    // Sums of rates can end slightly below zero.
+    return BytesText(std::max(value, 0.0)) + (load == Load::kBytes ? "" : "/s");
+  };
+  const std::string least = text(spread.least), most = text(spread.most);
+  return least == most ? least : fmt::format("{} to {}", least, most);
+}
+
+}  // namespace
+
+std::string BalanceSummary(const BalancePlan& plan) {
+  std::set<MoveReason> reasons;
+  for (const BalanceMove& move : plan.moves) reasons.insert(move.reason);
+  std::vector<std::string> purposes;
+  for (const MoveReason reason : reasons) purposes.emplace_back(PurposeOf(reason));
+  std::string text = "the plan reassigns " + CountText(plan.moves.size(), "partition");
+  if (plan.bytes > 0) text += " and copies " + BytesText(static_cast<double>(plan.bytes));
+  text += " to " + JoinWithAnd(purposes);
+
+  constexpr std::pair<Load, std::string_view> kShownLoads[] = {{Load::kReplicas, "replicas"},
+                                                               {Load::kLeaders, "leaders"},
+                                                               {Load::kBytes, "of data"},
+                                                               {Load::kBytesIn, "from producers"},
+                                                               {Load::kBytesOut, "to consumers"}};
+  std::vector<std::string> changes;
+  for (const auto& [load, noun] : kShownLoads) {
+    const std::string before = RangeText(load, plan.before[static_cast<size_t>(load)]);
+    const std::string after = RangeText(load, plan.after[static_cast<size_t>(load)]);
+    const std::string_view unit = after == "1" ? noun.substr(0, noun.size() - 1) : noun;
+    if (before != after) changes.push_back(fmt::format("{} {} (now {})", after, unit, before));
+  }
+  return changes.empty() ? text : fmt::format("{}; each broker will have {}", text, JoinWithAnd(changes));
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,94 @@
+// The two goals that depend on which broker leads a partition, and the means to change a leader.
+//
+// The first goal is client traffic: every broker receives and sends about as many bytes as the mean. The
+// second goal is that the leaders of each topic are spread over the brokers. Both rank above the other loads,
+// so every planner that changes a leader first asks this class whether the change is allowed. This order of
+// rank is what keeps the goals from undoing each other's moves.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "absl/types/span.h"
+#include "operator/reconcile/balancing/load_bands.h"
+#include "operator/reconcile/balancing/placement.h"
+
+namespace dohle::reconcile {
+
+// Bytes in and bytes out, in units of the tolerance. A broker whose traffic deviates from the mean by 1 is
+// exactly at the limit that spec.balance.tolerancePercent sets.
+using ScaledTraffic = std::array<double, 2>;
+
+// Makes broker `to` the preferred leader of a partition. If that broker has no replica, it gets one.
+struct LeaderTransfer {
+  uint32_t partition = 0;
+  BrokerIndex to = 0;
+};
+
+// Which transfers a planner may use.
+enum class Copying : uint8_t {
+  kNone,       // The new leader must already have a replica.
+  kFirstTime,  // A replica may be moved, unless the current balance has moved it before.
+  kAlsoAgain,  // Any replica may be moved, provided that no earlier copy is still in progress.
+};
+
+// A view of a Placement in which all replicas are on usable brokers. Not thread-safe.
+class Leadership {
+ public:
+  // `placement` and `bands` must outlive this object. `bands` decides which replica makes room for a new
+  // leader.
+  Leadership(Placement& placement, const LoadBands& bands, const BalanceGoals& goals);
+
+  const Placement& placement() const { return placement_; }
+  BrokerIndex LeaderOf(uint32_t p) const { return placement_.partition(p).seats[0]; }
+
+  // Returns the partitions that have traffic and may be moved, the busiest first.
+  const std::vector<uint32_t>& busy() const { return busy_; }
+  ScaledTraffic TrafficOf(uint32_t p) const;
+  // Returns how far a broker's traffic is above the mean. Negative values are below the mean.
+  ScaledTraffic Deviation(BrokerIndex broker) const;
+  // Returns the largest absolute deviation of any broker.
+  double WorstDeviation() const;
+  // Returns whether the transfers, taken together, take no broker's traffic outside kBalanceAim, or further
+  // outside than it is. Each partition may appear once.
+  bool KeepsTraffic(absl::Span<const LeaderTransfer> transfers) const;
+
+  // How many partitions of one topic each broker should lead.
+  struct Range {
+    int32_t least = 0, most = 0;
+    int32_t Excess(int32_t leaders) const { return std::max({leaders - most, least - leaders, 0}); }
+  };
+  const Range& SpreadRange(uint32_t topic) const { return ranges_[topic]; }
+  bool IsSpread(uint32_t topic) const;
+  // Returns by how many leaders the partition's topic gets closer to its range. A negative value is a loss.
+  int SpreadGain(const LeaderTransfer& transfer) const;
+  // Returns the same for two partitions that exchange their leaders.
+  int SpreadGainOfExchange(uint32_t p, uint32_t q) const;
+
+  // Returns whether a goal of lower rank may make this transfer.
+  bool Allows(const LeaderTransfer& transfer) const {
+    return SpreadGain(transfer) >= 0 && KeepsTraffic({transfer});
+  }
+
+  // Returns whether the transfer is possible without losing a rack or filling a disk beyond kDiskLimit.
+  bool CanTransfer(const LeaderTransfer& transfer, Copying copying) const {
+    return SeatFor(transfer, copying).has_value();
+  }
+  // Changes the placement. Requires CanTransfer() with the same arguments.
+  void Transfer(const LeaderTransfer& transfer, Copying copying, MoveReason reason);
+
+ private:
+  // Returns the seat that the new leader has, or the seat whose replica it replaces.
+  std::optional<size_t> SeatFor(const LeaderTransfer& transfer, Copying copying) const;
+
+  Placement& placement_;
+  const LoadBands& bands_;
+  std::array<double, 2> mean_ = {}, unit_ = {};  // Bytes per second, in and out.
+  std::vector<uint32_t> busy_;
+  std::vector<Range> ranges_;  // Indexed by topic.
+};
+
+}  // namespace dohle::reconcile

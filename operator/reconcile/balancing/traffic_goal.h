@@ -1,0 +1,15 @@
+// Evens out the bytes that producers send to each broker and the bytes that consumers read from it. Pure and
+// deterministic.
+#pragma once
+
+#include "operator/reconcile/balancing/leadership.h"
+
+namespace dohle::reconcile {
+
+// Does nothing while all brokers are within the tolerance. Otherwise it changes leaders until all brokers are
+// within kBalanceAim of the tolerance, and moves replicas only if that is not enough. If the partitions are
+// too large for an even result, it stops when no change brings a gain that clearly exceeds the noise of the
+// measurement.
+void BalanceTraffic(Leadership& leadership);
+
+}  // namespace dohle::reconcile
