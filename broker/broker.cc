@@ -452,6 +452,7 @@ env::Task<void> Broker::Parts::Stop() {
   if (fetchers != nullptr) co_await fetchers->Stop();
   Status closed = co_await CloseLogs();
   if (!closed.ok()) log::Error("broker", "the logs weren't closed cleanly: {}", Message(closed));
+  if (metrics_source != nullptr) metrics_source->Stop();
   if (admin != nullptr) admin->Stop();
 }
 

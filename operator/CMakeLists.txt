@@ -10,7 +10,7 @@ configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/operator/version.h @ON
 
 # The operator as a whole, over any API server; without Kubernetes; what its command line says.
 dohle_library(operator
-  SRCS measurements.cc operator.cc status_table.cc
+  SRCS cluster_meter.cc measurements.cc operator.cc status_table.cc
   DEPS reconcile_cluster reconcile_scalers reconcile_topics k8s operator_runtime http)
 
 dohle_library(operator_local_mode

@@ -189,7 +189,7 @@ std::string_view OperatorHelpText() {
   --broker-image IMAGE    of Clusters that name none
   --metrics-host HOST     default 0.0.0.0
   --metrics-port PORT     metrics and health over HTTP (default 9404; 0: any free one)
-  --partition-metrics=false    no metrics of single partitions of consumer groups, of which there may be many
+  --partition-metrics=false    do not publish kafka_* series, such as the lag in clusters that Topics name by address
   --log-level LEVEL       debug, info, warn, error
   --log-format FORMAT     text, json
   --help, --version

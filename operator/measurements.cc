@@ -1,147 +1,237 @@
 #include "operator/measurements.h"
 
+#include <limits>
 #include <utility>
 
-#include "lib/base/log.h"
-#include "lib/http/http_client.h"
+#include "lib/kafka/lag/lag_series.h"
+#include "operator/cluster_meter.h"
+#include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/reconcile/look_interval.h"
 
 namespace dohle {
 namespace {
 
-constexpr size_t kMaxPageBytes = size_t{32} << 20;
-constexpr absl::Duration kScrapeTimeout = absl::Seconds(3);
+using kafka::lag::LagSeries;
 
-// The labels that say which cluster, as service discovery names them on the brokers' own series.
-runtime::MetricLabels Place(std::string_view key) {
+constexpr absl::Duration kActivityCheckInterval = absl::Milliseconds(250);
+// A rate needs two measurements, so the second measurement of a cluster follows soon after the first.
+constexpr absl::Duration kSecondMeasurementDelay = absl::Seconds(1);
+
+// Returns the labels that identify a cluster. Service discovery puts the same labels on the brokers' series.
+runtime::MetricLabels ClusterLabels(std::string_view key) {
   const size_t slash = key.find('/');
   std::string_view cluster = key.substr(slash + 1);
   if (cluster.starts_with('=')) cluster.remove_prefix(1);
   return {{"namespace", key.substr(0, slash)}, {"dohle_cluster", cluster}};
 }
 
-runtime::MetricLabels PlaceOfTopic(std::string_view key, std::string_view topic) {
-  runtime::MetricLabels labels = Place(key);
+runtime::MetricLabels TopicLabels(std::string_view key, std::string_view topic) {
+  runtime::MetricLabels labels = ClusterLabels(key);
   labels.emplace_back("topic", topic);
   return labels;
 }
 
+// Writes the start or the end offset of each partition.
+void SampleOffsets(std::string_view key, const kafka::lag::LagSnapshot& snapshot,
+                   int64_t kafka::lag::LogBounds::* offset, runtime::MetricSink& sink) {
+  for (const kafka::lag::TopicBounds& topic : snapshot.topics) {
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      if (!topic.partitions[i]) continue;
+      const std::string partition = std::to_string(i);
+      runtime::MetricLabels labels = TopicLabels(key, topic.topic);
+      labels.emplace_back("partition", partition);
+      sink.Sample(labels, static_cast<double>((*topic.partitions[i]).*offset));
+    }
+  }
+}
+
 }  // namespace
 
-env::Task<void> Measurements::Run(reconcile::TopicController* topics, env::StopSignal* stop) {
+struct Measurements::Cluster {
+  Cluster(env::Env& env, env::Executor& executor, std::string cluster_id)
+      : id(std::move(cluster_id)), meter(env, executor) {}
+
+  const ClusterMeter::Results& results() const { return meter.results(); }
+
+  const std::string id;
+  std::string key;  // The target that provides the labels.
+  bool managed = false;
+  bool busy = false;
+  std::optional<env::MonotonicTime> reached_at;  // When the last measurement through a working address began.
+  ClusterMeter meter;
+};
+
+env::Task<void> Measurements::Run(env::StopSignal* stop) {
   while (!stop->stopped()) {
-    std::vector<std::string> keys;
-    for (const auto& [key, group] : topics->groups()) keys.push_back(key);
-    for (const std::string& key : keys) {
-      // Nobody asks about it any more: its figures would stay as they were.
-      if (topics->topics().Under(key).empty()) {
-        clusters_.erase(key);
+    absl::Duration pause = kActivityCheckInterval;
+    if (options_.active()) {
+      UpdateTargets();
+      size_t topics = 0;
+      for (const Cluster* cluster : MeasuredClusters()) topics += cluster->results().lag->topics.size();
+      pause = reconcile::LookInterval(kMeasureInterval, topics);
+      for (const auto& [key, known] : targets_) {
+        if (!std::exchange(known->identifying, true)) env::Spawn(options_.executor, Visit(known, stop));
+      }
+    } else {
+      targets_.clear();
+    }
+    co_await stop->SleepFor(pause);
+  }
+}
+
+void Measurements::UpdateTargets() {
+  const auto before = std::exchange(targets_, {});
+  for (Target& target : options_.targets()) {
+    const auto found = before.find(target.key);
+    const auto known = found == before.end() ? std::make_shared<KnownTarget>() : found->second;
+    // A changed id in the status means that the Cluster has started for the first time, or was recreated.
+    if (target.cluster_id != known->target.cluster_id) known->cluster_id = target.cluster_id;
+    known->target = std::move(target);
+    targets_.emplace(known->target.key, known);
+  }
+  AssignClusters();
+}
+
+void Measurements::AssignClusters() {
+  std::map<std::string, std::shared_ptr<Cluster>> by_id;
+  // Cluster resources come first, so that they provide the labels. Otherwise the smallest key provides them.
+  for (const bool managed : {true, false}) {
+    for (const auto& [key, known] : targets_) {
+      if (known->target.managed != managed) continue;
+      std::shared_ptr<Cluster>& cluster = known->cluster;
+      if (cluster != nullptr && cluster->id != known->cluster_id) cluster = nullptr;
+      if (known->cluster_id.empty()) continue;
+      if (!managed && by_id.contains(known->cluster_id)) {
+        cluster = by_id[known->cluster_id];
         continue;
       }
-      const auto group = topics->groups().find(key);
-      if (group == topics->groups().end()) continue;
-      std::shared_ptr<kafka::client::Admin> admin = group->second->reconciler->admin();
-      if (admin != nullptr) co_await Look(key, std::move(admin));
-      if (stop->stopped()) co_return;
-    }
-    const size_t kept = topics->topics().all().size();
-    const bool stopped = co_await stop->SleepFor(reconcile::LookInterval(kMeasureInterval, kept));
-    if (stopped) break;
-  }
-}
-
-env::Task<void> Measurements::Look(std::string key, std::shared_ptr<kafka::client::Admin> admin) {
-  Cluster& cluster = clusters_[key];
-  if (cluster.collector == nullptr) cluster.collector = std::make_unique<reconcile::LagCollector>(key, *this);
-  const Status looked = co_await cluster.collector->CollectOnce(admin.get(), options_.env.clock.WallTimeMs());
-  if (!looked.ok()) log::Debug("operator", "lag of {}: {}", key, Message(looked));
-  const kafka::client::LogDirs dirs = co_await admin->DescribeLogDirs();
-  if (dirs.status.ok()) {
-    cluster.bytes.clear();
-    for (const auto& dir : dirs.dirs) {
-      for (const auto& replica : dir.replicas) cluster.bytes[replica.topic] += replica.bytes;
+      // The figures of a deleted Cluster must not live on under the address that a Topic still names.
+      if (cluster == nullptr || cluster->managed != managed) {
+        cluster = std::make_shared<Cluster>(options_.env, options_.executor, known->cluster_id);
+      }
+      cluster->key = key;
+      cluster->managed = managed;
+      by_id.emplace(cluster->id, cluster);
     }
   }
-  const std::vector<env::Endpoint> pages = options_.metrics_pages(key);
-  std::vector<std::string> brokers;
-  for (const env::Endpoint& page : pages) brokers.push_back(ToString(page));
-  clusters_[key].rates.KeepOnly(brokers);
-  for (const env::Endpoint& page : pages) co_await Scrape(key, page);
 }
 
-env::Task<void> Measurements::Scrape(std::string key, env::Endpoint endpoint) {
-  http::HttpGetOptions options;
-  options.timeout = kScrapeTimeout;
-  options.max_body_bytes = kMaxPageBytes;
-  StringMap<reconcile::TopicBytes> totals;
-  reconcile::TopicBytesReader reader(&totals);
-  // The page of a broker with thousands of topics has megabytes, of which little is looked at.
-  options.take_body = [&reader](std::string_view piece) { reader.Take(piece); };
-  const StatusOr<http::HttpAnswer> page =
-      co_await http::HttpGet(options_.env.transport, options_.executor, endpoint, "/metrics", options);
-  if (!page.ok() || page->status != 200) co_return;
-  reader.End();
-  clusters_[key].rates.Add(ToString(endpoint), options_.env.clock.WallTimeMs(), std::move(totals));
+env::Task<void> Measurements::Visit(std::shared_ptr<KnownTarget> known, env::StopSignal* stop) {
+  if (stop->stopped()) co_return;
+  std::shared_ptr<kafka::client::ClusterClient> client;
+  if (const auto kafka = options_.kafka.Get(known->target.bootstrap); kafka.ok()) {
+    client = std::shared_ptr<kafka::client::ClusterClient>(*kafka, &(*kafka)->client);
+    const StatusOr<kafka::client::ClusterView> view = co_await client->RefreshView();
+    if (!view.ok()) {
+      client = nullptr;
+    } else if (view->cluster_id != known->cluster_id) {
+      known->cluster_id = view->cluster_id;
+      AssignClusters();
+    }
+  }
+  known->identifying = false;
+  const std::shared_ptr<Cluster> cluster = known->cluster;
+  if (cluster == nullptr || cluster->busy || cluster->managed != known->target.managed) co_return;
+  // Several targets can lead to this cluster. The first that responds measures it, and one that does not
+  // respond counts only when no other has responded lately.
+  const env::MonotonicTime now = options_.executor.clock().Now();
+  const absl::Duration recently = client != nullptr ? kMeasureInterval / 2 : kMeasureInterval * 2;
+  if (cluster->reached_at && now - *cluster->reached_at < recently) co_return;
+  if (client != nullptr) cluster->reached_at = now;
+  cluster->busy = true;
+  const bool first = cluster->results().lag == nullptr;
+  co_await cluster->meter.Measure(client, known->target.metrics_pages);
+  if (first && client != nullptr) {
+    const bool stopped = co_await stop->SleepFor(kSecondMeasurementDelay);
+    if (!stopped) co_await cluster->meter.Measure(client, known->target.metrics_pages);
+  }
+  cluster->busy = false;
 }
 
-void Measurements::Publish(const std::string& cluster,
-                           std::shared_ptr<const reconcile::LagSnapshot> snapshot) {
-  clusters_[cluster].lag = std::move(snapshot);
+const Measurements::Cluster* Measurements::Find(const std::string& key) const {
+  const auto found = targets_.find(key);
+  const Cluster* cluster = found == targets_.end() ? nullptr : found->second->cluster.get();
+  return cluster == nullptr || cluster->results().lag == nullptr ? nullptr : cluster;
+}
+
+std::vector<const Measurements::Cluster*> Measurements::MeasuredClusters() const {
+  std::vector<const Cluster*> clusters;
+  for (const auto& [key, known] : targets_) {
+    const Cluster* cluster = Find(key);
+    if (cluster != nullptr && cluster->key == key) clusters.push_back(cluster);
+  }
+  return clusters;
+}
+
+std::shared_ptr<const kafka::lag::LagSnapshot> Measurements::Lag(const std::string& key) const {
+  const Cluster* cluster = Find(key);
+  return cluster == nullptr ? nullptr : cluster->results().lag;
 }
 
 std::optional<reconcile::TopicMeasures> Measurements::Of(const std::string& key,
                                                          const std::string& topic) const {
-  const auto found = clusters_.find(key);
-  if (found == clusters_.end() || found->second.lag == nullptr) return std::nullopt;
-  const Cluster& cluster = found->second;
+  const Cluster* cluster = Find(key);
+  if (cluster == nullptr) return std::nullopt;
+  const ClusterMeter::Results& results = cluster->results();
+  const std::optional<reconcile::Throughput> rates = results.throughput.Of(topic);
+  const auto lag = results.largest_lags.find(topic);
+  const bool consumed = lag != results.largest_lags.end();
+  // The status keeps its previous figures rather than showing incomplete ones.
+  if (!rates || (consumed && !lag->second)) return std::nullopt;
   reconcile::TopicMeasures measures;
-  if (const auto bytes = cluster.bytes.find(topic); bytes != cluster.bytes.end()) {
+  if (const auto bytes = results.stored_bytes.find(topic); bytes != results.stored_bytes.end()) {
     measures.bytes = bytes->second;
   }
-  const reconcile::TopicBytes rates = cluster.rates.Of(topic);
-  measures.bytes_in_per_second = rates.in;
-  measures.bytes_out_per_second = rates.out;
-  const auto& records = cluster.lag->records_in_per_second;
-  if (const auto rate = records.find(topic); rate != records.end())
-    measures.records_in_per_second = rate->second;
-  const auto& largest = cluster.lag->largest;
-  if (const auto lag = largest.find(topic); lag != largest.end()) measures.largest_lag = lag->second;
+  measures.bytes_in_per_second = rates->bytes_in;
+  measures.bytes_out_per_second = rates->bytes_out;
+  measures.records_in_per_second = rates->records_in;
+  if (consumed) measures.largest_lag = lag->second;
   return measures;
 }
 
 void Measurements::Collect(runtime::MetricSink& sink) const {
-  if (options_.partition_metrics) CollectLags(sink);
+  // An operator that has just lost its lease must not repeat the series of the new leader.
+  if (!options_.active()) return;
+  sink.Gauge("dohle_cluster_measurement_complete",
+             "1 if the cluster and all its group coordinators responded to the latest measurement.");
+  for (const Cluster* cluster : MeasuredClusters()) {
+    sink.Sample(ClusterLabels(cluster->key), cluster->results().complete ? 1 : 0);
+  }
+  if (options_.partition_metrics) CollectKafkaSeries(sink);
   CollectLargestLags(sink);
   CollectRates(sink);
 }
 
-void Measurements::CollectLags(runtime::MetricSink& sink) const {
-  struct Family {
-    const char* name;
-    const char* help;
-    double (*value)(const reconcile::PartitionLag&);
+void Measurements::CollectKafkaSeries(runtime::MetricSink& sink) const {
+  std::vector<const Cluster*> clusters = MeasuredClusters();
+  const kafka::lag::SampleVisitor write = [&sink](const runtime::MetricLabels& labels, double value) {
+    sink.Sample(labels, value);
   };
-  static constexpr Family kFamilies[] = {
-      {"kafka_consumergroup_lag", "Records behind the end that a group hasn't committed.",
-       [](const reconcile::PartitionLag& lag) { return static_cast<double>(lag.records); }},
-      {"kafka_consumergroup_lag_seconds", "Age of the first record that a group hasn't committed.",
-       [](const reconcile::PartitionLag& lag) { return lag.seconds; }},
-      {"kafka_consumergroup_current_offset", "The offset that a group has committed.",
-       [](const reconcile::PartitionLag& lag) { return static_cast<double>(lag.committed); }},
-      {"kafka_consumergroup_end_offset", "The end of the partition, as seen with the group's lag.",
-       [](const reconcile::PartitionLag& lag) { return static_cast<double>(lag.end); }},
-  };
-  for (const Family& family : kFamilies) {
+  for (const kafka::lag::LagFamily& family : kafka::lag::LagFamilies()) {
     sink.Gauge(family.name, family.help);
-    for (const auto& [key, cluster] : clusters_) {
-      if (cluster.lag == nullptr) continue;
-      for (const reconcile::PartitionLag& lag : cluster.lag->lags) {
-        const std::string partition = std::to_string(lag.partition);
-        runtime::MetricLabels labels = PlaceOfTopic(key, lag.topic);
-        labels.emplace_back("consumergroup", lag.group);
-        labels.emplace_back("partition", partition);
-        sink.Sample(labels, family.value(lag));
-      }
+    const LagSeries series = family.series;
+    const bool is_lag =
+        series == LagSeries::kLag || series == LagSeries::kLagSeconds || series == LagSeries::kLagSum;
+    for (const Cluster* cluster : clusters) {
+      if (cluster->managed && !is_lag) continue;
+      const ClusterMeter::Results& results = cluster->results();
+      kafka::lag::VisitSamples(cluster->managed ? results.unpublished_lags : *results.lag, series,
+                               ClusterLabels(cluster->key), write);
+    }
+  }
+  std::erase_if(clusters, [](const Cluster* cluster) { return cluster->managed; });
+  sink.Gauge("kafka_topic_partition_current_offset", "The high watermark of the partition.");
+  for (const Cluster* cluster : clusters) {
+    SampleOffsets(cluster->key, *cluster->results().lag, &kafka::lag::LogBounds::end, sink);
+  }
+  sink.Gauge("kafka_topic_partition_oldest_offset", "The log start offset of the partition.");
+  for (const Cluster* cluster : clusters) {
+    SampleOffsets(cluster->key, *cluster->results().lag, &kafka::lag::LogBounds::start, sink);
+  }
+  sink.Gauge("kafka_topic_partitions", "The number of partitions of the topic.");
+  for (const Cluster* cluster : clusters) {
+    for (const kafka::lag::TopicBounds& topic : cluster->results().lag->topics) {
+      sink.Sample(TopicLabels(cluster->key, topic.topic), static_cast<double>(topic.partitions.size()));
     }
   }
 }
@@ -149,35 +239,40 @@ void Measurements::CollectLags(runtime::MetricSink& sink) const {
 void Measurements::CollectLargestLags(runtime::MetricSink& sink) const {
   for (const bool seconds : {false, true}) {
     sink.Gauge(seconds ? "dohle_topic_largest_lag_seconds" : "dohle_topic_largest_lag_records",
-               seconds ? "The seconds of the group that is behind most." : "Its records.");
-    for (const auto& [key, cluster] : clusters_) {
-      if (cluster.lag == nullptr) continue;
-      for (const auto& [topic, lag] : cluster.lag->largest) {
-        sink.Sample(PlaceOfTopic(key, topic), seconds ? lag.seconds : static_cast<double>(lag.records));
+               seconds ? "The lag in seconds of the group that has the most unread records."
+                       : "The lag in records of the group that has the most unread records.");
+    for (const Cluster* cluster : MeasuredClusters()) {
+      for (const auto& [topic, lag] : cluster->results().largest_lags) {
+        double value = std::numeric_limits<double>::quiet_NaN();
+        if (lag) value = seconds ? lag->seconds : static_cast<double>(lag->records);
+        sink.Sample(TopicLabels(cluster->key, topic), value);
       }
     }
-  }
-  sink.Gauge("dohle_cluster_lags_left_out", "Lags beyond the bound, which no metric of a partition shows.");
-  for (const auto& [key, cluster] : clusters_) {
-    if (cluster.lag != nullptr) sink.Sample(Place(key), static_cast<double>(cluster.lag->left_out));
   }
 }
 
 void Measurements::CollectRates(runtime::MetricSink& sink) const {
-  sink.Gauge("dohle_topic_records_in_per_second", "Records that come into a topic, by its partitions' ends.");
-  for (const auto& [key, cluster] : clusters_) {
-    if (cluster.lag == nullptr) continue;
-    for (const auto& [topic, rate] : cluster.lag->records_in_per_second) {
-      sink.Sample(PlaceOfTopic(key, topic), rate);
-    }
-  }
-  for (const bool in : {true, false}) {
-    sink.Gauge(in ? "dohle_topic_bytes_in_per_second" : "dohle_topic_bytes_out_per_second",
-               in ? "Bytes that producers bring a topic." : "Bytes that consumers take from a topic.");
-    for (const auto& [key, cluster] : clusters_) {
-      for (const auto& [topic, bytes] : cluster.bytes) {
-        const reconcile::TopicBytes rates = cluster.rates.Of(topic);
-        sink.Sample(PlaceOfTopic(key, topic), in ? rates.in : rates.out);
+  struct Family {
+    const char* name;
+    const char* help;
+    double reconcile::Throughput::* value;
+    bool needs_metrics_pages;
+  };
+  static constexpr Family kFamilies[] = {
+      {"dohle_topic_records_in_per_second", "The rate at which producers write records to the topic.",
+       &reconcile::Throughput::records_in, false},
+      {"dohle_topic_bytes_in_per_second", "The rate at which producers write bytes to the topic.",
+       &reconcile::Throughput::bytes_in, true},
+      {"dohle_topic_bytes_out_per_second", "The rate at which consumers read bytes from the topic.",
+       &reconcile::Throughput::bytes_out, true},
+  };
+  for (const Family& family : kFamilies) {
+    sink.Gauge(family.name, family.help);
+    for (const Cluster* cluster : MeasuredClusters()) {
+      if (family.needs_metrics_pages && !cluster->managed) continue;
+      for (const kafka::lag::TopicBounds& topic : cluster->results().lag->topics) {
+        const std::optional<reconcile::Throughput> rates = cluster->results().throughput.Of(topic.topic);
+        if (rates) sink.Sample(TopicLabels(cluster->key, topic.topic), (*rates).*family.value);
       }
     }
   }

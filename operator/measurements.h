@@ -1,5 +1,9 @@
-// What the operator measures of Kafka clusters, by looking every few seconds: lag of groups, rates of topics.
-// For Topics' statuses and for metrics. One executor.
+// Measures lag and throughput every few seconds, for the statuses of Topics, the partition autoscaler and the
+// operator's metrics. All functions must be called on one executor.
+//
+// A Kafka cluster is identified by its cluster id. It is measured and published once, however many addresses
+// lead to it, and only by the operator that leads. The brokers of a Cluster resource publish the kafka_*
+// series themselves, so the operator publishes those series only for other clusters.
 #pragma once
 
 #include <functional>
@@ -11,61 +15,72 @@
 
 #include "lib/env/env.h"
 #include "lib/env/stop_signal.h"
-#include "operator/reconcile/topic/broker_bytes.h"
-#include "operator/reconcile/topic/consumer_lag.h"
-#include "operator/reconcile/topic/lag_collector.h"
+#include "lib/kafka/lag/lag_snapshot.h"
 #include "operator/reconcile/topic/topic_plan.h"
-#include "operator/reconcile/topic_controller.h"
 #include "operator/runtime/metrics.h"
 
 namespace dohle {
 
-// While there are few Topics (look_interval.h).
+namespace reconcile {
+class KafkaClients;
+}
+
+// The time between measurements. It grows with the number of topics (look_interval.h).
 inline constexpr absl::Duration kMeasureInterval = absl::Seconds(5);
 
-class Measurements : public reconcile::LagSink {
+class Measurements {
  public:
-  // `metrics_pages` tells where the brokers of the Kafka cluster under a key show their metrics; empty for
-  // clusters that aren't ours.
-  using MetricsPages = std::function<std::vector<env::Endpoint>(const std::string& key)>;
+  // One way to reach a Kafka cluster: a Cluster resource, or the bootstrap servers that Topics name.
+  struct Target {
+    std::string key;              // "NAMESPACE/CLUSTER", or "NAMESPACE/=" followed by the bootstrap servers.
+    std::string bootstrap;        // Empty while no broker is ready.
+    bool managed = false;         // True for a Cluster resource. The fields below apply only to those.
+    std::string cluster_id = {};  // Empty until the Cluster has started for the first time.
+    std::vector<env::Endpoint> metrics_pages = {};
+  };
+  // The referenced objects must outlive the measurements.
   struct Options {
     env::Env& env;
     env::Executor& executor;
-    MetricsPages metrics_pages;
-    bool partition_metrics = true;  // show the lags of single partitions, at most 50,000 of a cluster
+    reconcile::KafkaClients& kafka;
+    std::function<std::vector<Target>()> targets;
+    std::function<bool()> active;   // Returns true while this operator leads and knows all resources.
+    bool partition_metrics = true;  // If false, no kafka_* series is published.
   };
   explicit Measurements(Options options) : options_(std::move(options)) {}
 
-  // Looks at every cluster whose Topics are kept, until `stop`.
-  env::Task<void> Run(reconcile::TopicController* topics, env::StopSignal* stop);
-  // Nothing: nothing is known yet.
-  std::optional<reconcile::TopicMeasures> Of(const std::string& key, const std::string& topic) const;
+  // Measures all targets until `stop` is signalled. A cluster that does not respond delays no other cluster.
+  env::Task<void> Run(env::StopSignal* stop);
 
-  // What was last seen of lag; null before.
-  std::shared_ptr<const reconcile::LagSnapshot> Lag(const std::string& key) const {
-    const auto found = clusters_.find(key);
-    return found == clusters_.end() ? nullptr : found->second.lag;
-  }
+  // Returns the figures of a topic in the cluster of the target `key`, or nothing if they are not known yet.
+  std::optional<reconcile::TopicMeasures> Of(const std::string& key, const std::string& topic) const;
+  // Returns the latest lag in the cluster of the target `key`, or null before the first measurement.
+  std::shared_ptr<const kafka::lag::LagSnapshot> Lag(const std::string& key) const;
 
   void Collect(runtime::MetricSink& sink) const;
 
  private:
-  struct Cluster {
-    std::unique_ptr<reconcile::LagCollector> collector;
-    std::shared_ptr<const reconcile::LagSnapshot> lag;
-    reconcile::TopicByteRates rates;
-    StringMap<int64_t> bytes;  // by topic, of all replicas
+  struct Cluster;
+  struct KnownTarget {
+    Target target;
+    bool identifying = false;
+    std::string cluster_id;  // The last id that was seen at this target.
+    std::shared_ptr<Cluster> cluster;
   };
-  void Publish(const std::string& cluster, std::shared_ptr<const reconcile::LagSnapshot> snapshot) override;
-  env::Task<void> Look(std::string key, std::shared_ptr<kafka::client::Admin> admin);
-  env::Task<void> Scrape(std::string key, env::Endpoint endpoint);
 
-  void CollectLags(runtime::MetricSink& sink) const;
+  void UpdateTargets();
+  env::Task<void> Visit(std::shared_ptr<KnownTarget> known, env::StopSignal* stop);
+  void AssignClusters();
+  // Returns the clusters that have been measured, each one once.
+  std::vector<const Cluster*> MeasuredClusters() const;
+  const Cluster* Find(const std::string& key) const;
+
+  void CollectKafkaSeries(runtime::MetricSink& sink) const;
   void CollectLargestLags(runtime::MetricSink& sink) const;
   void CollectRates(runtime::MetricSink& sink) const;
 
   const Options options_;
-  std::map<std::string, Cluster> clusters_;  // by "NS/CLUSTER", or "NS/=" and bootstrap servers
+  std::map<std::string, std::shared_ptr<KnownTarget>> targets_;  // The key is Target::key.
 };
 
 }  // namespace dohle

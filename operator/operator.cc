@@ -98,8 +98,8 @@ struct Operator::Parts {
              [this](const std::string& key, const std::set<std::string>& asked) {
                return copies.Ask(key, asked);
              }}),
-        measurements({environment, executor, [this](const std::string& key) { return MetricsPages(key); },
-                      options.partition_metrics}),
+        measurements({environment, executor, kafka, [this] { return MeasurementTargets(); },
+                      [this] { return Leads() && Synced(); }, options.partition_metrics}),
         partition_scaler({environment, executor, [this](const std::string& key) { return MetricsPages(key); },
                           [this](const std::string& key) { return measurements.Lag(key); }}),
         broker_scaler({environment, executor, gated, events, kafka, clusters.clusters(),
@@ -175,6 +175,22 @@ struct Operator::Parts {
       pages.push_back({std::move(host), static_cast<uint16_t>(api::kMetricsPort)});
     }
     return pages;
+  }
+
+  // Returns every Cluster, and the bootstrap servers that Topics name.
+  std::vector<Measurements::Target> MeasurementTargets() {
+    std::vector<Measurements::Target> targets;
+    for (const auto& [name, cluster] : clusters.clusters().all()) {
+      targets.push_back({ToString(name), clusters.BrokerAddress(name).value_or(""), /*managed=*/true,
+                         cluster->status.cluster_id, MetricsPages(ToString(name))});
+    }
+    for (const auto& [key, group] : topics.groups()) {
+      for (const auto& [name, topic] : topics.topics().Under(key)) {
+        if (!topic->spec.cluster) targets.push_back({key, topic->spec.bootstrap_servers.value_or("")});
+        break;  // All Topics with this key name the same servers.
+      }
+    }
+    return targets;
   }
 
   void Collect(runtime::MetricSink& sink) {
@@ -275,7 +291,7 @@ env::Task<Status> Operator::Start() {
   if (p.election) env::Spawn(p.executor, p.Elect(p.electing.Take()));
   env::Spawn(p.executor, p.recorder.Run());
   env::Spawn(p.executor, p.LeadWhenSynced());
-  env::Spawn(p.executor, p.measurements.Run(&p.topics, &p.stop));
+  env::Spawn(p.executor, p.measurements.Run(&p.stop));
   env::Spawn(p.executor, p.partition_scaler.Run(&p.topics, &p.stop));
   env::Spawn(p.executor, p.broker_scaler.Run(&p.stop));
   co_return OkStatus();

@@ -30,7 +30,7 @@ dohle_test(broker_controller_channel_test
 
 # Metrics and health over HTTP.
 dohle_library(broker_admin
-  SRCS admin_endpoint.cc broker_metrics_source.cc
+  SRCS admin_endpoint.cc broker_metrics_source.cc group_lag_monitor.cc
   DEPS http broker_metrics broker_services broker_connections)
 
 dohle_test(broker_admin_test

@@ -17,9 +17,11 @@
 #include "broker/server/kafka_server.h"
 #include "broker/server/limits.h"
 #include "broker/server/live_config.h"
+#include "broker/server/metadata_lookup.h"
 #include "broker/server/services.h"
 #include "broker/server/topic_metrics.h"
 #include "lib/env/env.h"
+#include "lib/kafka/client/member_topics.h"
 
 namespace dohle::server {
 namespace {
@@ -27,12 +29,39 @@ namespace {
 constexpr double kUnknown = std::numeric_limits<double>::quiet_NaN();
 constexpr int32_t kRunning = 3;  // BrokerState of Kafka
 
-// Those of `rows` that a slice is.
-template <typename Row>
-std::vector<Row> Slice(const std::vector<Row>& rows, size_t from, size_t max) {
-  const size_t begin = std::min(from, rows.size());
-  const size_t end = std::min(begin + max, rows.size());
-  return {rows.begin() + static_cast<ptrdiff_t>(begin), rows.begin() + static_cast<ptrdiff_t>(end)};
+void CountGroup(const coordinator::GroupView& view, GroupCounts* counts) {
+  using coordinator::GroupState;
+  ++counts->groups;
+  counts->stable += view.group.Is(GroupState::kStable);
+  counts->empty += view.group.Is(GroupState::kEmpty);
+  counts->dead += view.group.Is(GroupState::kDead);
+  counts->preparing_rebalance += view.group.Is(GroupState::kPreparingRebalance);
+  counts->completing_rebalance += view.group.Is(GroupState::kCompletingRebalance);
+  counts->classic += view.group.type == coordinator::GroupType::kClassic;
+  counts->consumer += view.group.type == coordinator::GroupType::kConsumer;
+  counts->offsets += static_cast<int64_t>(view.offsets.size());
+}
+
+kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view) {
+  kafka::lag::ConsumerGroup group;
+  group.id = view.group.id();
+  group.members = static_cast<int32_t>(view.group.members().size());
+  for (const coordinator::GroupView::Offset& offset : view.offsets) {
+    if (offset.committed->offset < 0) continue;  // A negative offset means that none is committed.
+    auto topic = group.topics.find(offset.topic);
+    if (topic == group.topics.end()) topic = group.topics.try_emplace(std::string(offset.topic)).first;
+    topic->second[offset.partition] = offset.committed->offset;
+  }
+  if (!view.group.UsesConsumerProtocol()) return group;
+  std::set<std::string, std::less<>> topics;
+  for (const coordinator::Member& member : view.group.members()) {
+    // A member subscribes to the same topics in each of its protocols.
+    std::string_view subscription;
+    if (!member.protocols.empty()) subscription = member.protocols.front().metadata;
+    kafka::client::AddMemberTopics(subscription, member.assignment, &topics);
+  }
+  for (const std::string& topic : topics) group.topics.try_emplace(topic);
+  return group;
 }
 
 ControllerSample CountCluster(const metadata::MetadataImage& image) {
@@ -59,16 +88,16 @@ ControllerSample CountCluster(const metadata::MetadataImage& image) {
 
 BrokerMetricsSource::BrokerMetricsSource(Services& services, std::vector<const KafkaServer*> servers,
                                          CheckLogs check_logs)
-    : services_(services), servers_(std::move(servers)), check_logs_(std::move(check_logs)) {
+    : services_(services),
+      servers_(std::move(servers)),
+      check_logs_(std::move(check_logs)),
+      lag_monitor_(services) {
   idle_since_ = rate_since_ = services_.env.clock.Now();
 }
 
 env::Task<void> BrokerMetricsSource::BeginScrape() {
   image_ = services_.metadata.Current();
   idle_ratio_ = TakeIdleRatio();
-  lag_lookups_ = 0;
-  previous_times_.swap(times_);
-  times_.clear();
   auto list = [this] { return services_.partitions.All(); };
   partitions_ = co_await env::RunBlocking<std::vector<std::shared_ptr<replica::Partition>>>(
       services_.env.blocking_pool, list);
@@ -146,84 +175,36 @@ int32_t BrokerMetricsSource::MinInsyncReplicas(std::string_view topic) const {
   return services_.live_config.Current()->config.topic_defaults.min_insync_replicas;
 }
 
-void BrokerMetricsSource::NoteGroup(const coordinator::GroupView& view) {
-  using coordinator::GroupState;
-  const auto name = std::make_shared<const std::string>(view.group.id());
-  ++group_counts_.groups;
-  group_counts_.stable += view.group.Is(GroupState::kStable);
-  group_counts_.empty += view.group.Is(GroupState::kEmpty);
-  group_counts_.dead += view.group.Is(GroupState::kDead);
-  group_counts_.preparing_rebalance += view.group.Is(GroupState::kPreparingRebalance);
-  group_counts_.completing_rebalance += view.group.Is(GroupState::kCompletingRebalance);
-  group_counts_.classic += view.group.type == coordinator::GroupType::kClassic;
-  group_counts_.consumer += view.group.type == coordinator::GroupType::kConsumer;
-  group_counts_.offsets += static_cast<int64_t>(view.offsets.size());
-  groups_.push_back({name, static_cast<int32_t>(view.group.members().size())});
-  std::shared_ptr<const std::string> topic;
-  for (const auto& offset : view.offsets) {
-    if (group_offsets_.size() >= kMaxGroupOffsetRows) return;
-    if (topic == nullptr || *topic != offset.topic) {
-      topic = std::make_shared<const std::string>(offset.topic);
+env::Task<GroupsSample> BrokerMetricsSource::CollectGroups() {
+  GroupsSample sample;
+  // The visit skips partitions of __consumer_offsets that are still loading, but ListGroups reports them as
+  // an error. The filter keeps the response empty.
+  kafka::ListGroupsRequest request;
+  request.states_filter.emplace_back("Dead");
+  const kafka::ListGroupsResponse listed = co_await services_.groups.ListGroups(request);
+  std::vector<kafka::lag::ConsumerGroup> groups;
+  coordinator::GroupCoordinator::GroupVisitor visit = [&](PartitionIndex,
+                                                          const coordinator::GroupView& view) {
+    CountGroup(view, &sample.counts);
+    if (!view.group.Is(coordinator::GroupState::kDead)) groups.push_back(ToConsumerGroup(view));
+  };
+  co_await services_.groups.VisitGroups(std::move(visit));
+  // This image is at least as new as the groups, so it contains every partition that they have committed.
+  metadata::ImagePtr image = services_.metadata.Current();
+  const metadata::TopicImage* offsets = image->topics.Find(kConsumerOffsetsTopic);
+  const metadata::TopicImage* offsets_before = image_->topics.Find(kConsumerOffsetsTopic);
+  if (offsets != nullptr) sample.offsets_partitions = offsets->partition_count();
+  if (offsets != nullptr && offsets_before != nullptr && listed.error_code == 0) {
+    for (const auto& [index, partition] : offsets->partitions) {
+      const metadata::PartitionRegistration* before = offsets_before->Partition(index);
+      const bool led_before = before != nullptr && before->leader == services_.node_id;
+      if (led_before && partition.leader == services_.node_id)
+        sample.loaded_partitions.push_back(index.value());
     }
-    GroupOffsetSample row;
-    row.group = name;
-    row.topic = topic;
-    row.partition = PartitionIndex(offset.partition);
-    row.committed_offset = offset.committed->offset;
-    group_offsets_.push_back(std::move(row));
   }
+  sample.lag = co_await lag_monitor_.Measure(std::move(image), std::move(groups));
+  co_return sample;
 }
-
-env::Task<std::vector<GroupSample>> BrokerMetricsSource::CollectGroups(size_t from, size_t max) {
-  if (from == 0) {
-    groups_.clear();
-    group_offsets_.clear();
-    group_counts_ = {};
-    coordinator::GroupCoordinator::GroupVisitor note =
-        [this](PartitionIndex, const coordinator::GroupView& group) { NoteGroup(group); };
-    co_await services_.groups.VisitGroups(std::move(note));
-  }
-  co_return Slice(groups_, from, max);
-}
-
-env::Task<std::vector<GroupOffsetSample>> BrokerMetricsSource::CollectGroupOffsets(size_t from, size_t max) {
-  std::vector<GroupOffsetSample> rows = Slice(group_offsets_, from, max);
-  for (GroupOffsetSample& row : rows) co_await AddLag(&row);
-  co_return rows;
-}
-
-env::Task<void> BrokerMetricsSource::AddLag(GroupOffsetSample* row) {
-  const auto partition = services_.partitions.Find(*row->topic, row->partition);
-  if (partition == nullptr) co_return;
-  const replica::PartitionSummary summary = co_await partition->Summarize();
-  if (!summary.leader) co_return;
-  const Offset committed(row->committed_offset);
-  row->lag = std::max<int64_t>(0, summary.high_watermark - committed);
-  if (*row->lag == 0) {
-    row->lag_seconds = 0;
-    co_return;
-  }
-  const std::optional<int64_t> time_ms = co_await TimeOf(*partition, committed);
-  if (!time_ms) co_return;
-  row->lag_seconds =
-      static_cast<double>(std::max<int64_t>(0, services_.env.clock.WallTimeMs() - *time_ms)) / 1000;
-}
-
-env::Task<std::optional<int64_t>> BrokerMetricsSource::TimeOf(replica::Partition& partition, Offset offset) {
-  const Place place{partition.topic_id(), partition.name().partition, offset};
-  if (const auto known = times_.find(place); known != times_.end()) co_return known->second;
-  if (const auto known = previous_times_.find(place); known != previous_times_.end()) {
-    times_.insert(*known);
-    co_return known->second;
-  }
-  if (++lag_lookups_ > kMostLagLookups) co_return std::nullopt;
-  const StatusOr<int64_t> time_ms = co_await partition.BatchTimestamp(offset);
-  if (!time_ms.ok()) co_return std::nullopt;
-  times_.emplace(place, *time_ms);
-  co_return *time_ms;
-}
-
-env::Task<GroupCounts> BrokerMetricsSource::CollectGroupCounts() { co_return group_counts_; }
 
 env::Task<std::optional<ControllerSample>> BrokerMetricsSource::CollectController() {
   if (!services_.config.controller_role) co_return std::nullopt;

@@ -183,14 +183,10 @@ class BrokerMetricsSourceTest : public ::testing::Test {
     }
   }
 
-  std::map<int32_t, GroupOffsetSample> Offsets() {
+  // Returns the lag of group g in each partition of topic t.
+  std::vector<kafka::lag::PartitionLag> Offsets() {
     Run(source_->CollectPartitions(0, kScrapeSlice));
-    Run(source_->CollectGroups(0, kScrapeSlice));
-    std::map<int32_t, GroupOffsetSample> offsets;
-    for (const auto& row : Run(source_->CollectGroupOffsets(0, kScrapeSlice))) {
-      offsets[row.partition.value()] = row;
-    }
-    return offsets;
+    return Run(source_->CollectGroups()).lag->lags.at(0).partitions;
   }
 
   env::PosixEnv posix_;
@@ -247,27 +243,26 @@ TEST_F(BrokerMetricsSourceTest, LagInRecordsAndInSeconds) {
   Commit(1, 7);  // a partition that isn't here
   auto offsets = Offsets();
   ASSERT_EQ(offsets.size(), 2U);
-  EXPECT_EQ(*offsets[0].group, "g");
-  EXPECT_EQ(offsets[0].committed_offset, 1);
-  EXPECT_EQ(offsets[0].lag, 2);
-  EXPECT_NEAR(offsets[0].lag_seconds.value_or(-1), 50, 10);
-  EXPECT_FALSE(offsets[1].lag.has_value());
-  EXPECT_FALSE(offsets[1].lag_seconds.has_value());
-  const GroupCounts counts = Run(source_->CollectGroupCounts());
+  EXPECT_EQ(offsets[0].committed, 1);
+  EXPECT_EQ(offsets[0].records, 2);
+  EXPECT_NEAR(offsets[0].seconds.value_or(-1), 50, 10);
+  EXPECT_FALSE(offsets[1].records.has_value());
+  EXPECT_FALSE(offsets[1].seconds.has_value());
+  const GroupCounts counts = Run(source_->CollectGroups()).counts;
   EXPECT_EQ(counts.groups, 1);
   EXPECT_EQ(counts.empty, 1);
   EXPECT_EQ(counts.offsets, 2);
 
   Commit(0, 2);
   offsets = Offsets();
-  EXPECT_EQ(offsets[0].lag, 1);
-  EXPECT_NEAR(offsets[0].lag_seconds.value_or(-1), 20, 10) << "not the place that was known before";
+  EXPECT_EQ(offsets[0].records, 1);
+  EXPECT_NEAR(offsets[0].seconds.value_or(-1), 20, 10) << "not the place that was known before";
   Commit(0, 3);
   offsets = Offsets();
-  EXPECT_EQ(offsets[0].lag, 0);
-  EXPECT_EQ(offsets[0].lag_seconds, 0.0);
+  EXPECT_EQ(offsets[0].records, 0);
+  EXPECT_EQ(offsets[0].seconds, 0.0);
   Commit(0, 9);
-  EXPECT_EQ(Offsets()[0].lag, 0) << "never below nothing";
+  EXPECT_EQ(Offsets()[0].records, 0) << "never below nothing";
 }
 
 TEST_F(BrokerMetricsSourceTest, ControllerAndQuorum) {

@@ -50,3 +50,4 @@ dohle_test(kafka_test
 dohle_fuzz(kafka_messages_fuzz SRCS messages_fuzz.cc DEPS kafka)
 dohle_fuzz(kafka_record_batch_fuzz SRCS record_batch_fuzz.cc DEPS kafka)
 add_subdirectory(client)
+add_subdirectory(lag)

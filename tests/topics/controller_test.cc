@@ -4,8 +4,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <sstream>
+
 #include "lib/env/posix/test_seed.h"
 #include "operator/measurements.h"
+#include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/runtime/metrics.h"
 #include "tests/topics/world.h"
 
@@ -30,14 +33,16 @@ class TopicControllerTest : public testing::Test {
                      [this](const k8s::ObjectName&) { return world_.kafka; },
                      {},
                      {}}),
-        measurements_({world_.env(), world_.executor(),
-                       [](const std::string&) { return std::vector<env::Endpoint>(); }}) {
+        kafka_(world_.env().transport, world_.executor()),
+        measurements_({world_.env(), world_.executor(), kafka_, [this] { return targets_; },
+                       [this] { return leads_; }}) {
     controller_.Watch(stop_);
     EXPECT_TRUE(world_.RunUntil([this] { return controller_.synced(); }, absl::Seconds(10)));
     controller_.Act();
   }
   ~TopicControllerTest() override {
     stop_.Stop();
+    kafka_.Close();
     const auto stop = [](reconcile::TopicController* controller) -> env::Task<bool> {
       co_await controller->Stop();
       co_return true;
@@ -56,6 +61,9 @@ class TopicControllerTest : public testing::Test {
   TopicsWorld world_;
   env::StopSignal stop_;
   reconcile::TopicController controller_;
+  reconcile::KafkaClients kafka_;
+  std::vector<Measurements::Target> targets_;
+  bool leads_ = true;
   Measurements measurements_;
 };
 
@@ -72,21 +80,42 @@ TEST_F(TopicControllerTest, AGroupEndsAWhileAfterItsLastTopic) {
   EXPECT_EQ(controller_.groups().size(), 1u);
 }
 
-TEST_F(TopicControllerTest, WhatWasMeasuredGoesWithTheLastTopic) {
+TEST_F(TopicControllerTest, AClusterIsPublishedOnceAndOnlyByTheLeader) {
   runtime::OperatorMetrics metrics;
   metrics.AddSource([this](runtime::MetricSink& sink) { measurements_.Collect(sink); });
-  env::Spawn(world_.executor(), measurements_.Run(&controller_, &stop_));
-  const std::string line = "dohle_topic_records_in_per_second{";
-  EXPECT_THAT(metrics.Collect(), Not(HasSubstr(line)));
+  // Waits until the family has a sample for the topic under exactly these cluster labels.
+  const auto published = [&](const std::string& family, const std::vector<std::string>& clusters) {
+    const auto matches = [&] {
+      std::vector<std::string> found;
+      std::istringstream page(metrics.Collect());
+      for (std::string line; std::getline(page, line);) {
+        if (!line.starts_with(family + "{")) continue;
+        found.push_back(line.substr(family.size() + 1, line.find(",topic=") - family.size() - 1));
+      }
+      return found == clusters;
+    };
+    return world_.RunUntil(matches, absl::Seconds(30));
+  };
+  const std::string rate = "dohle_topic_records_in_per_second";
+  const std::string bootstrap = world_.kafka.bootstrap;
   world_.Apply("orders", 1);
   ASSERT_TRUE(ReadySoon("orders"));
-  EXPECT_TRUE(
-      world_.RunUntil([&] { return metrics.Collect().find(line) != std::string::npos; }, absl::Seconds(30)));
-  EXPECT_TRUE(measurements_.Of("default/demo", "orders").has_value());
-  world_.Remove("orders");
-  ASSERT_TRUE(GoneSoon("orders"));
-  EXPECT_TRUE(
-      world_.RunUntil([&] { return metrics.Collect().find(line) == std::string::npos; }, absl::Seconds(30)));
+  targets_ = {{"b/=second", bootstrap}, {"a/=first", bootstrap}};
+  env::Spawn(world_.executor(), measurements_.Run(&stop_));
+  EXPECT_TRUE(published(rate, {R"(namespace="a",dohle_cluster="first")"}));
+  EXPECT_TRUE(published("kafka_topic_partitions", {R"(namespace="a",dohle_cluster="first")"}));
+  EXPECT_TRUE(measurements_.Of("b/=second", "orders").has_value());
+
+  targets_.push_back({"default/demo", bootstrap, /*managed=*/true});
+  EXPECT_TRUE(published(rate, {R"(namespace="default",dohle_cluster="demo")"}));
+  EXPECT_THAT(metrics.Collect(), Not(HasSubstr("\nkafka_"))) << "the brokers publish these series";
+  EXPECT_TRUE(measurements_.Of("a/=first", "orders").has_value());
+
+  leads_ = false;
+  EXPECT_THAT(metrics.Collect(), Not(HasSubstr(rate)));
+  leads_ = true;
+  targets_.clear();
+  EXPECT_TRUE(published(rate, {}));
   EXPECT_FALSE(measurements_.Of("default/demo", "orders").has_value());
 }
 

@@ -21,6 +21,7 @@
 #include "lib/env/env.h"
 #include "lib/kafka/messages/fetch_request.h"
 #include "lib/kafka/messages/fetch_response.h"
+#include "lib/kafka/replica_id.h"
 
 namespace dohle::server {
 namespace {
@@ -410,7 +411,10 @@ int32_t ReplicaIdOf(const FetchRequest& request, int16_t version) {
 
 env::Task<FetchResponse> FetchHandler::Handle(RequestContext& context, const FetchRequest& request) {
   FetchResponse response;
-  context.CountFetchBy(ReplicaIdOf(request, context.api_version));
+  const int32_t replica_id = ReplicaIdOf(request, context.api_version);
+  // The reads that measure lag or probe a broker are not the traffic of a consumer.
+  const bool counted = replica_id != kafka::kDebuggingReplicaId;
+  if (counted) context.CountFetchBy(replica_id);
   const FetchReader reader = ReaderOf(context, request);
   SessionUse use = co_await OpenSession(context.services.fetch_sessions, request, reader);
   std::vector<FetchPartitionRequest> requested;
@@ -424,7 +428,9 @@ env::Task<FetchResponse> FetchHandler::Handle(RequestContext& context, const Fet
     co_await StopTelling(context, request, reader.uses_topic_ids, poll.listener);
   std::vector<Item> items = Resolve(context, std::move(requested), reader.uses_topic_ids);
   co_await ReadOrWait(context, request, reader, poll, use.session.get(), items);
-  for (const Item& item : items) Count(context, item, reader);
+  if (counted) {
+    for (const Item& item : items) Count(context, item, reader);
+  }
   const bool read_committed = request.isolation_level == kReadCommitted;
   if (use.session == nullptr) {
     for (Item& item : items) AddToResponse(item, read_committed, &response);

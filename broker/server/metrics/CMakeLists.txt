@@ -1,7 +1,7 @@
 dohle_library(broker_metrics
   SRCS catalogue.cc metrics_scraper.cc process_metrics.cc
        request_metrics_table.cc server_metrics.cc snapshot_text.cc
-  DEPS base env kafka)
+  DEPS base env kafka kafka_lag)
 
 dohle_test(broker_metrics_test
   SRCS metrics_scraper_test.cc request_metrics_table_test.cc server_metrics_test.cc snapshot_text_test.cc

@@ -29,19 +29,7 @@ env::Task<MetricsSnapshot> MetricsScraper::Collect() {
     Append(slice, snapshot.partitions);
     co_await env::Yield();
   }
-  for (bool more = true; more;) {
-    auto slice = co_await source_.CollectGroups(snapshot.groups.size(), kScrapeSlice);
-    more = slice.size() == kScrapeSlice;
-    Append(slice, snapshot.groups);
-    co_await env::Yield();
-  }
-  for (bool more = true; more;) {
-    auto slice = co_await source_.CollectGroupOffsets(snapshot.group_offsets.size(), kScrapeSlice);
-    more = slice.size() == kScrapeSlice && snapshot.group_offsets.size() < kMaxGroupOffsetRows;
-    Append(slice, snapshot.group_offsets);
-    co_await env::Yield();
-  }
-  snapshot.group_counts = co_await source_.CollectGroupCounts();
+  snapshot.groups = co_await source_.CollectGroups();
   snapshot.controller = co_await source_.CollectController();
   snapshot.raft = co_await source_.CollectRaft();
   snapshot.server = co_await source_.CollectServer();

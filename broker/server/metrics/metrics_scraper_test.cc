@@ -41,26 +41,17 @@ class FakeSource : public MetricsSource {
     }
     co_return rows;
   }
-  env::Task<std::vector<GroupOffsetSample>> CollectGroupOffsets(size_t from, size_t max) override {
-    std::vector<GroupOffsetSample> rows;
-    for (size_t i = from; i < std::min(from + max, size_t{3}); ++i) {
-      GroupOffsetSample row;
-      row.group = std::make_shared<std::string>("g\"1");
-      row.topic = std::make_shared<std::string>("t");
-      row.partition = PartitionIndex(static_cast<int32_t>(2 - i));
-      row.committed_offset = 10;
-      if (i > 0) row.lag = 5;
-      if (i > 0) row.lag_seconds = 1.5;
-      rows.push_back(std::move(row));
-    }
-    co_return rows;
+  env::Task<GroupsSample> CollectGroups() override {
+    auto lag = std::make_shared<kafka::lag::LagSnapshot>();
+    lag->groups.push_back({"g\"1", 2});
+    lag->lags.push_back({"g\"1", "t", {{0, 10, 10, 5, 1.5, false}, {1, 10, 10, 5, 1.5, false}}});
+    lag->lags.push_back({"g\"1", "offline", {{0, 10, 10, std::nullopt, std::nullopt, true}}});
+    GroupsSample sample;
+    sample.lag = std::move(lag);
+    sample.offsets_partitions = 50;
+    sample.loaded_partitions.push_back(7);
+    co_return sample;
   }
-  env::Task<std::vector<GroupSample>> CollectGroups(size_t from, size_t) override {
-    std::vector<GroupSample> rows;
-    if (from == 0) rows.push_back({std::make_shared<std::string>("g\"1"), 2});
-    co_return rows;
-  }
-  env::Task<GroupCounts> CollectGroupCounts() override { co_return GroupCounts(); }
   env::Task<std::optional<ControllerSample>> CollectController() override {
     std::optional<ControllerSample> sample(std::in_place);
     sample->active = true;
@@ -133,8 +124,9 @@ TEST_F(MetricsScraperTest, WritesWhatTheDashboardsQuery) {
        }) {
     EXPECT_THAT(text, HasSubstr(line));
   }
-  EXPECT_EQ(text.find("kafka_consumergroup_lag{consumergroup=\"g\\\"1\",topic=\"t\",partition=\"2\"}"),
-            std::string::npos);
+  EXPECT_THAT(text,
+              HasSubstr("kafka_consumergroup_lag_sum{consumergroup=\"g\\\"1\",topic=\"offline\"} NaN\n"));
+  EXPECT_LT(text.find("\ndohle_group_coordinator_partitions 50\n"), text.find("\nkafka_consumergroup_"));
 }
 
 // Each family once, described by the catalogue, and none of the catalogue forgotten. Those that come from

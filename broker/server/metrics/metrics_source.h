@@ -11,6 +11,7 @@
 
 #include "lib/base/ids.h"
 #include "lib/env/task.h"
+#include "lib/kafka/lag/lag_snapshot.h"
 
 namespace dohle::server {
 
@@ -38,25 +39,18 @@ struct PartitionSample {
   int32_t producer_ids = 0;
 };
 
-// A committed offset of a group that this broker coordinates.
-struct GroupOffsetSample {
-  std::shared_ptr<const std::string> group;
-  std::shared_ptr<const std::string> topic;
-  PartitionIndex partition;
-  int64_t committed_offset = 0;
-  std::optional<int64_t> lag;         // unknown: the partition's leader has not told yet
-  std::optional<double> lag_seconds;  //
-};
-
-struct GroupSample {
-  std::shared_ptr<const std::string> group;
-  int32_t members = 0;
-};
-
 struct GroupCounts {
   int64_t groups = 0, stable = 0, empty = 0, dead = 0, preparing_rebalance = 0, completing_rebalance = 0;
   int64_t offsets = 0;
   int64_t classic = 0, consumer = 0;  // by protocol
+};
+
+// The groups that this broker coordinates.
+struct GroupsSample {
+  GroupCounts counts;
+  std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // Null means that there are no groups.
+  int64_t offsets_partitions = 0;                      // The number of partitions of __consumer_offsets.
+  std::vector<int32_t> loaded_partitions;  // The partitions of __consumer_offsets whose groups are in `lag`.
 };
 
 struct ControllerSample {
@@ -123,24 +117,18 @@ class MetricsSource {
  public:
   virtual ~MetricsSource() = default;
   virtual env::Task<std::vector<PartitionSample>> CollectPartitions(size_t from, size_t max) = 0;
-  virtual env::Task<std::vector<GroupOffsetSample>> CollectGroupOffsets(size_t from, size_t max) = 0;
-  virtual env::Task<std::vector<GroupSample>> CollectGroups(size_t from, size_t max) = 0;
-  virtual env::Task<GroupCounts> CollectGroupCounts() = 0;
+  virtual env::Task<GroupsSample> CollectGroups() = 0;
   virtual env::Task<std::optional<ControllerSample>> CollectController() = 0;  // nothing: no such role
   virtual env::Task<RaftSample> CollectRaft() = 0;
   virtual env::Task<ServerSample> CollectServer() = 0;
 };
 
 inline constexpr size_t kScrapeSlice = 256;
-// Groups times partitions can be many; rows beyond are left out of a scrape.
-inline constexpr size_t kMaxGroupOffsetRows = 100000;
 
 // All of it, as one scrape saw it.
 struct MetricsSnapshot {
   std::vector<PartitionSample> partitions;
-  std::vector<GroupOffsetSample> group_offsets;
-  std::vector<GroupSample> groups;
-  GroupCounts group_counts;
+  GroupsSample groups;
   std::optional<ControllerSample> controller;
   RaftSample raft;
   ServerSample server;

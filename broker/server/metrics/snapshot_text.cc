@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/server/metrics/catalogue.h"
+#include "lib/kafka/lag/lag_series.h"
 
 namespace dohle::server {
 namespace {
@@ -99,45 +100,26 @@ void WriteReplicaCounts(const std::vector<PartitionSample>& partitions, Expositi
   One(out, "kafka_server_replicamanager_underreplicatedpartitions", under_replicated);
 }
 
-void WriteGroupOffsets(const std::vector<GroupOffsetSample>& rows, Exposition& out) {
-  const auto of = [&](std::string_view name, auto value) {
-    BeginFamily(out, name);
-    for (const GroupOffsetSample& row : rows) {
-      const auto number = value(row);
-      if (!number) continue;
-      out.Sample({{"consumergroup", *row.group},
-                  {"topic", *row.topic},
-                  {"partition", std::to_string(row.partition.value())}},
-                 *number);
-    }
+void WriteLag(const GroupsSample& groups, Exposition& out) {
+  // The operator recognises a page with complete lag by this family, and expects it before the lag.
+  One(out, "dohle_group_coordinator_partitions", groups.offsets_partitions);
+  BeginFamily(out, "dohle_group_coordinator_partition_loaded");
+  for (const int32_t partition : groups.loaded_partitions) {
+    out.Sample({{"partition", std::to_string(partition)}}, int64_t{1});
+  }
+  metrics::Labels labels;
+  const kafka::lag::SampleVisitor write = [&](const kafka::lag::SampleLabels& views, double value) {
+    labels.resize(views.size());
+    std::ranges::copy(views, labels.begin());
+    out.Sample(labels, value);
   };
-  using G = const GroupOffsetSample&;
-  of("kafka_consumergroup_current_offset", [](G g) { return std::optional(g.committed_offset); });
-  of("kafka_consumergroup_lag", [](G g) { return g.lag; });
-  of("kafka_consumergroup_lag_seconds", [](G g) { return g.lag_seconds; });
-
-  // Rows of a group and topic stand next to each other.
-  const auto sum = [&](std::string_view name, auto value) {
-    BeginFamily(out, name);
-    for (size_t i = 0; i < rows.size();) {
-      int64_t total = 0;
-      const GroupOffsetSample& first = rows[i];
-      for (; i < rows.size() && *rows[i].group == *first.group && *rows[i].topic == *first.topic; ++i) {
-        total += value(rows[i]);
-      }
-      out.Sample({{"consumergroup", *first.group}, {"topic", *first.topic}}, total);
-    }
-  };
-  sum("kafka_consumergroup_current_offset_sum", [](G g) { return g.committed_offset; });
-  sum("kafka_consumergroup_lag_sum", [](G g) { return g.lag.value_or(0); });
+  for (const kafka::lag::LagFamily& family : kafka::lag::LagFamilies()) {
+    BeginFamily(out, family.name);
+    if (groups.lag != nullptr) kafka::lag::VisitSamples(*groups.lag, family.series, {}, write);
+  }
 }
 
-void WriteGroups(const MetricsSnapshot& snapshot, Exposition& out) {
-  BeginFamily(out, "kafka_consumergroup_members");
-  for (const GroupSample& group : snapshot.groups) {
-    out.Sample({{"consumergroup", *group.group}}, int64_t{group.members});
-  }
-  const GroupCounts& counts = snapshot.group_counts;
+void WriteGroupCounts(const GroupCounts& counts, Exposition& out) {
   const auto count = [&](std::string_view what, int64_t n) {
     One(out, "kafka_coordinator_group_groupmetadatamanager_" + std::string(what), n);
   };
@@ -268,10 +250,6 @@ void WriteSnapshot(MetricsSnapshot& snapshot, metrics::Exposition& out) {
               const int order = a.topic == b.topic ? 0 : a.topic->compare(*b.topic);
               return order != 0 ? order < 0 : a.partition < b.partition;
             });
-  std::sort(snapshot.group_offsets.begin(), snapshot.group_offsets.end(),
-            [](const GroupOffsetSample& a, const GroupOffsetSample& b) {
-              return std::tie(*a.group, *a.topic, a.partition) < std::tie(*b.group, *b.topic, b.partition);
-            });
   std::vector<Row> rows;
   rows.reserve(snapshot.partitions.size());
   for (const PartitionSample& sample : snapshot.partitions) {
@@ -281,8 +259,8 @@ void WriteSnapshot(MetricsSnapshot& snapshot, metrics::Exposition& out) {
   WriteRaft(snapshot.raft, out);
   if (snapshot.controller) WriteController(*snapshot.controller, out);
   WriteReplicaCounts(snapshot.partitions, out);
-  WriteGroups(snapshot, out);
-  WriteGroupOffsets(snapshot.group_offsets, out);
+  WriteGroupCounts(snapshot.groups.counts, out);
+  WriteLag(snapshot.groups, out);
   WriteLogs(rows, out);
   WriteLedPartitions(rows, out);
 }

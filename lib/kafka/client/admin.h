@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -71,6 +72,8 @@ struct GroupDescription {
   std::string id;
   std::string state;
   int members = 0;
+  // The topics to which a member is subscribed or assigned. A classic group reports none while it rebalances.
+  std::set<std::string, std::less<>> topics = {};
 };
 
 struct CommittedOffset {
@@ -128,16 +131,23 @@ class Admin {
   env::Task<GroupListings> ListGroups();
   // Of classic groups; others are kNotFound from Kafka 4.0 on.
   env::Task<std::vector<StatusOr<GroupDescription>>> DescribeGroups(std::vector<std::string> groups);
+  // Describes groups that use the consumer rebalance protocol of KIP-848. Other groups are kNotFound.
+  env::Task<std::vector<StatusOr<GroupDescription>>> DescribeConsumerGroups(std::vector<std::string> groups);
   // All that each group has committed.
   env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> FetchOffsets(
       std::vector<std::string> groups);
 
   // The offset behind the last record that consumers can see.
   env::Task<std::vector<StatusOr<int64_t>>> LatestOffsets(std::vector<LeaderOfPartition> partitions);
+  // Returns the log start offset of each partition.
+  env::Task<std::vector<StatusOr<int64_t>>> EarliestOffsets(std::vector<LeaderOfPartition> partitions);
   // Of all brokers that there are now.
   env::Task<LogDirs> DescribeLogDirs();
 
  private:
+  env::Task<std::vector<StatusOr<int64_t>>> ListOffsets(std::vector<LeaderOfPartition> partitions,
+                                                        int64_t timestamp);
+
   ClusterClient& client_;
 };
 

@@ -3,6 +3,9 @@
 
 #include "lib/kafka/client/admin.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/client/member_topics.h"
+#include "lib/kafka/messages/consumer_group_describe_request.h"
+#include "lib/kafka/messages/consumer_group_describe_response.h"
 #include "lib/kafka/messages/describe_groups_request.h"
 #include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/list_groups_request.h"
@@ -113,6 +116,42 @@ env::Task<std::vector<StatusOr<GroupDescription>>> Admin::DescribeGroups(std::ve
             group.error_code, group.error_message ? group.error_message->view() : std::string_view());
         GroupDescription description{std::string(group.group_id), std::string(group.group_state),
                                      static_cast<int>(group.members.size())};
+        if (group.protocol_type.view() == "consumer") {
+          for (const auto& member : group.members) {
+            AddMemberTopics(member.member_metadata.view(), member.member_assignment.view(),
+                            &description.topics);
+          }
+        }
+        found.emplace(std::string(group.group_id), status.ok() ? Result(std::move(description)) : status);
+      }
+    }
+    Settle(client_, groups, batch, answer.status(), found, results);
+  }
+  co_return results;
+}
+
+env::Task<std::vector<StatusOr<GroupDescription>>> Admin::DescribeConsumerGroups(
+    std::vector<std::string> groups) {
+  using Result = StatusOr<GroupDescription>;
+  const std::vector<StatusOr<NodeId>> coordinators = co_await client_.FindCoordinators(groups);
+  auto results = Unanswered<Result>(coordinators);
+  for (const GroupBatch& batch : BatchByCoordinator(coordinators)) {
+    ConsumerGroupDescribeRequest request;
+    for (const size_t place : batch.places) request.group_ids.emplace_back(groups[place]);
+    auto answer = co_await client_.Call<ConsumerGroupDescribeResponse>(
+        Route::Broker(batch.coordinator), std::move(request), ConsumerGroupDescribeRequest::kVersions);
+    StringMap<Result> found;
+    if (answer.ok()) {
+      for (const auto& group : answer->message.groups) {
+        const Status status = StatusFromKafka(group.error_code);
+        GroupDescription description{std::string(group.group_id), std::string(group.group_state),
+                                     static_cast<int>(group.members.size())};
+        for (const auto& member : group.members) {
+          for (const Text& topic : member.subscribed_topic_names) description.topics.emplace(topic.view());
+          for (const auto& assigned : member.assignment.topic_partitions) {
+            description.topics.emplace(assigned.topic_name.view());
+          }
+        }
         found.emplace(std::string(group.group_id), status.ok() ? Result(std::move(description)) : status);
       }
     }

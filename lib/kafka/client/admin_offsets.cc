@@ -12,14 +12,15 @@
 namespace dohle::kafka::client {
 namespace {
 
-constexpr int64_t kLatest = -1;  // ListOffsetsRequest.LATEST_TIMESTAMP
+constexpr int64_t kLatest = -1;    // ListOffsetsRequest.LATEST_TIMESTAMP
+constexpr int64_t kEarliest = -2;  // ListOffsetsRequest.EARLIEST_TIMESTAMP
 constexpr size_t kPartitionsOfRequest = 10'000;
 constexpr int32_t kTimeoutMs = 20'000;
 
 using Key = std::pair<std::string_view, int32_t>;
 
-ListOffsetsRequest LatestRequest(const std::vector<LeaderOfPartition>& partitions,
-                                 const std::vector<size_t>& places, Slice slice) {
+ListOffsetsRequest OffsetsRequest(const std::vector<LeaderOfPartition>& partitions,
+                                  const std::vector<size_t>& places, Slice slice, int64_t timestamp) {
   ListOffsetsRequest request;
   request.replica_id = -1;
   request.timeout_ms = kTimeoutMs;
@@ -30,7 +31,7 @@ ListOffsetsRequest LatestRequest(const std::vector<LeaderOfPartition>& partition
     if (added) request.topics.emplace_back().name = wanted.topic;
     auto& partition = request.topics[it->second].partitions.emplace_back();
     partition.partition_index = wanted.partition;
-    partition.timestamp = kLatest;
+    partition.timestamp = timestamp;
   }
   return request;
 }
@@ -55,6 +56,15 @@ LogDirDescription Describe(NodeId broker, const DescribeLogDirsResponse::Describ
 }  // namespace
 
 env::Task<std::vector<StatusOr<int64_t>>> Admin::LatestOffsets(std::vector<LeaderOfPartition> partitions) {
+  return ListOffsets(std::move(partitions), kLatest);
+}
+
+env::Task<std::vector<StatusOr<int64_t>>> Admin::EarliestOffsets(std::vector<LeaderOfPartition> partitions) {
+  return ListOffsets(std::move(partitions), kEarliest);
+}
+
+env::Task<std::vector<StatusOr<int64_t>>> Admin::ListOffsets(std::vector<LeaderOfPartition> partitions,
+                                                             int64_t timestamp) {
   std::vector<StatusOr<int64_t>> results(partitions.size(),
                                          MakeStatus(StatusCode::kUnavailable, "it has no leader"));
   std::map<NodeId, std::vector<size_t>> by_leader;
@@ -63,7 +73,7 @@ env::Task<std::vector<StatusOr<int64_t>>> Admin::LatestOffsets(std::vector<Leade
   }
   for (const auto& [leader, places] : by_leader) {
     for (const Slice slice : CutByCount(places.size(), kPartitionsOfRequest)) {
-      ListOffsetsRequest request = LatestRequest(partitions, places, slice);
+      ListOffsetsRequest request = OffsetsRequest(partitions, places, slice, timestamp);
       auto answer = co_await client_.Call<ListOffsetsResponse>(Route::Broker(leader), std::move(request),
                                                                ListOffsetsRequest::kVersions);
       absl::flat_hash_map<Key, size_t> asked;

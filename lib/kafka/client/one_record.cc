@@ -11,6 +11,7 @@
 #include "lib/kafka/messages/produce_response.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/record_batch_builder.h"
+#include "lib/kafka/replica_id.h"
 
 namespace dohle::kafka::client {
 namespace {
@@ -69,6 +70,7 @@ env::Task<StatusOr<int64_t>> ProduceOne(ClusterClient& client, NodeId leader, To
 env::Task<StatusOr<std::string>> FetchOne(ClusterClient& client, NodeId leader, TopicPartition partition,
                                           int64_t offset, int32_t timeout_ms) {
   FetchRequest request;
+  request.replica_id = kDebuggingReplicaId;
   request.max_wait_ms = timeout_ms;
   request.min_bytes = 1;
   request.max_bytes = kMostBytes;

@@ -15,16 +15,17 @@ constexpr int64_t kCountBrokersMs = 30'000;
 // What was asked for and isn't there by then is decided anew.
 constexpr int64_t kAskedForMs = 60'000;
 
-// The groups on a topic of which `lag` knows, without their consumers.
-std::vector<GroupLag> GroupsOn(const LagSnapshot& lag, std::string_view topic) {
+// Returns the groups whose lag in `topic` is known. The number of their members is not filled in.
+std::vector<GroupLag> GroupsOn(const kafka::lag::LagSnapshot& snapshot, std::string_view topic) {
   std::vector<GroupLag> groups;
-  for (const PartitionLag& partition : lag.lags) {
-    if (partition.topic != topic) continue;
-    if (groups.empty() || groups.back().group != partition.group) {
-      groups.emplace_back().group = partition.group;
+  for (const kafka::lag::TopicLag& lag : snapshot.lags) {
+    if (lag.topic != topic || !lag.Records()) continue;
+    GroupLag& group = groups.emplace_back();
+    group.group = lag.group;
+    for (const kafka::lag::PartitionLag& partition : lag.partitions) {
+      group.partitions.push_back({partition.partition, partition.committed.value_or(partition.position),
+                                  *partition.records, partition.seconds.value_or(0)});
     }
-    groups.back().partitions.push_back(
-        {partition.partition, partition.committed, partition.records, partition.seconds});
   }
   return groups;
 }
@@ -200,7 +201,7 @@ env::Task<void> PartitionScaler::FindRecords(Cluster* cluster, kafka::client::Ad
 PartitionScaler::GroupsOfTopics PartitionScaler::NewLag(const std::string& key, Cluster& cluster,
                                                         const Topics& topics, const Names& names) const {
   GroupsOfTopics groups;
-  const std::shared_ptr<const LagSnapshot> lag = parts_.lag(key);
+  const std::shared_ptr<const kafka::lag::LagSnapshot> lag = parts_.lag(key);
   if (lag == nullptr || lag == cluster.lag) return groups;
   cluster.lag = lag;
   for (const auto& topic : topics) {

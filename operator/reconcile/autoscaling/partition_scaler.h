@@ -15,8 +15,8 @@
 
 #include "lib/env/env.h"
 #include "lib/env/stop_signal.h"
+#include "lib/kafka/lag/lag_snapshot.h"
 #include "operator/reconcile/topic/broker_bytes.h"
-#include "operator/reconcile/topic/consumer_lag.h"
 #include "operator/reconcile/topic/topic_scaling.h"
 #include "operator/reconcile/topic_controller.h"
 
@@ -35,7 +35,7 @@ class PartitionScaler {
     // ours: of them lag is known, bytes aren't.
     std::function<std::vector<env::Endpoint>(const std::string& key)> metrics_pages;
     // What was last seen of lag; null before.
-    std::function<std::shared_ptr<const LagSnapshot>(const std::string& key)> lag;
+    std::function<std::shared_ptr<const kafka::lag::LagSnapshot>(const std::string& key)> lag;
   };
   explicit PartitionScaler(Parts parts) : parts_(std::move(parts)) {}
 
@@ -55,8 +55,8 @@ class PartitionScaler {
   struct Cluster {
     TopicByteRates rates;
     std::map<std::string, Topic, std::less<>> topics;
-    std::shared_ptr<const LagSnapshot> lag;  // that was looked at last
-    std::optional<int64_t> brokers_ms;       // when they were last counted
+    std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // that was looked at last
+    std::optional<int64_t> brokers_ms;                   // when they were last counted
     int64_t brokers = 0;
     double page_bytes = 0;  // that the last look read
     int64_t next_ms = 0;

@@ -1,14 +1,15 @@
 # Topics over Kafka's protocol, and how far groups lag behind.
 dohle_library(reconcile_topic
-  SRCS broker_bytes.cc consumer_lag.cc lag_collector.cc offset_history.cc topic_actions.cc topic_plan.cc
+  SRCS broker_bytes.cc consumer_lag.cc group_collector.cc topic_actions.cc topic_plan.cc
        topic_brokers.cc topic_config.cc topic_finalizer.cc topic_owners.cc
        topic_reconciler.cc topic_replication.cc topic_resource.cc topic_scaling.cc topic_status.cc topic_throttle.cc
-       topic_writes.cc
+       topic_throughput.cc topic_writes.cc
        growth_fallback.cc growth_plan.cc partition_growth.cc
-  DEPS operator_api reconcile_autoscaling reconcile_balancing reconcile_kafka k8s kafka_client nlohmann_json::nlohmann_json)
+  DEPS operator_api reconcile_autoscaling reconcile_balancing reconcile_kafka k8s kafka_client kafka_lag nlohmann_json::nlohmann_json)
 
 dohle_test(reconcile_topic_test
   SRCS ../look_interval_test.cc broker_bytes_test.cc consumer_lag_test.cc topic_plan_test.cc topic_replication_test.cc
+       topic_throughput_test.cc
        growth_plan_test.cc
        topic_config_test.cc topic_owners_test.cc topic_throttle_test.cc
   DEPS reconcile_topic)

@@ -15,9 +15,11 @@ constexpr std::string_view kOut = "kafka_server_brokertopicmetrics_bytesout_tota
 
 constexpr size_t kMostBytesOfLine = size_t{64} << 10;
 
-// The value of the label `topic` out of `a="b",topic="c"} 5`, and what stands behind the brace.
+// The labels of a sample that the operator needs, and the text after the closing brace.
 struct Labelled {
   std::string topic;
+  std::string group;
+  std::string partition;
   std::string_view rest;
 };
 
@@ -40,7 +42,6 @@ std::optional<std::string> Unquote(std::string_view& text) {
 
 std::optional<Labelled> ReadLabels(std::string_view text) {
   Labelled found;
-  bool has_topic = false;
   for (;;) {
     while (!text.empty() && (text.front() == ',' || text.front() == ' ')) text.remove_prefix(1);
     if (text.empty() || text.front() == '}') break;
@@ -52,10 +53,13 @@ std::optional<Labelled> ReadLabels(std::string_view text) {
     if (!value) return std::nullopt;
     if (name == "topic") {
       found.topic = std::move(*value);
-      has_topic = true;
+    } else if (name == "consumergroup") {
+      found.group = std::move(*value);
+    } else if (name == "partition") {
+      found.partition = std::move(*value);
     }
   }
-  if (text.empty() || !has_topic || found.topic.empty()) return std::nullopt;
+  if (text.empty()) return std::nullopt;
   found.rest = text.substr(1);
   return found;
 }
@@ -68,18 +72,40 @@ std::optional<double> ReadValue(std::string_view text) {
   return value;
 }
 
+void ReadPageFact(std::string_view line, BrokerPageFacts* facts) {
+  const size_t name_end = std::min(line.find_first_of("{ "), line.size());
+  const std::string_view name = line.substr(0, name_end);
+  const std::string_view rest = line.substr(std::min(name_end + 1, line.size()));
+  if (name == "process_start_time_seconds") {
+    constexpr double kLatestSeconds = 1e12;
+    facts->start_time_ms = static_cast<int64_t>(std::min(ReadValue(rest).value_or(0), kLatestSeconds) * 1000);
+  } else if (name == "dohle_group_coordinator_partitions") {
+    facts->has_complete_lag = true;
+    facts->partial_lag.clear();
+  } else if (!facts->has_complete_lag &&
+             (name == "kafka_consumergroup_members" || name == "kafka_consumergroup_lag")) {
+    std::optional<Labelled> labelled = ReadLabels(rest);
+    if (!labelled) return;
+    auto& partitions = facts->partial_lag[labelled->group];
+    int32_t partition = 0;
+    if (absl::SimpleAtoi(labelled->partition, &partition))
+      partitions.emplace(std::move(labelled->topic), partition);
+  }
+}
+
 }  // namespace
 
-void ReadTopicBytes(std::string_view page, StringMap<TopicBytes>* topics) {
+void ReadTopicBytes(std::string_view page, StringMap<TopicBytes>* topics, BrokerPageFacts* facts) {
   while (!page.empty()) {
     const size_t end = std::min(page.find('\n'), page.size());
     std::string_view line = page.substr(0, end);
     page.remove_prefix(std::min(end + 1, page.size()));
+    if (facts != nullptr) ReadPageFact(line, facts);
     const bool in = line.starts_with(kIn);
     if (!in && !line.starts_with(kOut)) continue;
     line.remove_prefix(in ? kIn.size() : kOut.size());
     std::optional<Labelled> labelled = ReadLabels(line);
-    if (!labelled) continue;
+    if (!labelled || labelled->topic.empty()) continue;
     const std::optional<double> value = ReadValue(labelled->rest);
     if (!value) continue;
     if (topics->size() >= kMostTopicsOfPage && !topics->contains(std::string_view(labelled->topic))) continue;
@@ -96,13 +122,13 @@ void TopicBytesReader::Take(std::string_view piece) {
   }
   const size_t first = piece.find('\n') + 1;
   line_ += piece.substr(0, first);
-  ReadTopicBytes(line_, topics_);
-  ReadTopicBytes(piece.substr(first, end + 1 - first), topics_);
+  ReadTopicBytes(line_, topics_, facts_);
+  ReadTopicBytes(piece.substr(first, end + 1 - first), topics_, facts_);
   line_ = piece.substr(end + 1);
 }
 
 void TopicBytesReader::End() {
-  ReadTopicBytes(line_, topics_);
+  ReadTopicBytes(line_, topics_, facts_);
   line_.clear();
 }
 
@@ -112,11 +138,13 @@ void TopicByteRates::Add(const std::string& name, int64_t time_ms, StringMap<Top
   broker.rates.clear();
   if (broker.time_ms != 0 && seconds > 0) {
     for (const auto& [topic, now] : totals) {
-      const auto then = broker.totals.find(std::string_view(topic));
-      if (then == broker.totals.end()) continue;
-      // A counter that went back started again.
-      const double in = now.in >= then->second.in ? now.in - then->second.in : now.in;
-      const double out = now.out >= then->second.out ? now.out - then->second.out : now.out;
+      // A broker creates the counters of a topic with the first request, for example after a leader has
+      // moved.
+      const auto found = broker.totals.find(std::string_view(topic));
+      const TopicBytes before = found == broker.totals.end() ? TopicBytes() : found->second;
+      // A counter that has decreased was reset by a restart.
+      const double in = now.in >= before.in ? now.in - before.in : now.in;
+      const double out = now.out >= before.out ? now.out - before.out : now.out;
       if (in > 0 || out > 0) broker.rates[topic] = {in / seconds, out / seconds};
     }
   }

@@ -1,12 +1,13 @@
 // What a broker's metrics page says of the bytes of each topic, and how fast they flow. Pure.
 //
-// The page is Prometheus' text format 0.0.4; of it only the two counters are read, everything else may be as
-// it likes.
+// The page is Prometheus' text format 0.0.4. Series that the operator does not need are ignored.
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "lib/base/string_map.h"
@@ -20,21 +21,33 @@ struct TopicBytes {
 
 inline constexpr size_t kMostTopicsOfPage = 100'000;
 
-// Adds what `page` says to `topics`, so that several brokers add up. Lines that aren't understood are passed
-// over.
-void ReadTopicBytes(std::string_view page, StringMap<TopicBytes>* topics);
+// Maps each group that an older broker coordinates to the topics and partitions whose lag that broker
+// publishes. Such a broker publishes only the partitions that it leads and that have a committed offset.
+using PartialLag = StringMap<std::set<std::pair<std::string, int32_t>>>;
+
+// The other information that the operator takes from a broker's page.
+struct BrokerPageFacts {
+  int64_t start_time_ms = 0;  // When the process started, in milliseconds since the epoch, or 0 if unknown.
+  bool has_complete_lag = false;
+  PartialLag partial_lag;  // Stays empty if the broker publishes complete lag.
+};
+
+// Adds the counters in `page` to `topics`, and updates `facts` unless it is null. Ignores malformed lines.
+void ReadTopicBytes(std::string_view page, StringMap<TopicBytes>* topics, BrokerPageFacts* facts = nullptr);
 
 // The same of a page that comes piece by piece.
 class TopicBytesReader {
  public:
-  // `topics` outlives it.
-  explicit TopicBytesReader(StringMap<TopicBytes>* topics) : topics_(topics) {}
+  // `topics` and `facts` must outlive the reader. `facts` may be null.
+  explicit TopicBytesReader(StringMap<TopicBytes>* topics, BrokerPageFacts* facts = nullptr)
+      : topics_(topics), facts_(facts) {}
   void Take(std::string_view piece);
   // Nothing more comes.
   void End();
 
  private:
   StringMap<TopicBytes>* const topics_;
+  BrokerPageFacts* const facts_;
   std::string line_;  // that isn't whole yet
 };
 

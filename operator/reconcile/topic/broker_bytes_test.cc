@@ -54,6 +54,22 @@ TEST(BrokerBytesTest, ReadsAPageThatComesInPieces) {
   }
 }
 
+TEST(BrokerBytesTest, ReadsThePartialLagOfAnOlderBroker) {
+  const std::string page =
+      "kafka_consumergroup_members{consumergroup=\"a\"} 0\n"
+      "kafka_consumergroup_members{consumergroup=\"b\"} 2\n"
+      "kafka_consumergroup_lag{consumergroup=\"b\",topic=\"t\",partition=\"3\"} 5\n"
+      "process_start_time_seconds 1700000000.5\n";
+  Totals totals;
+  BrokerPageFacts older;
+  ReadTopicBytes(page, &totals, &older);
+  EXPECT_EQ(older.start_time_ms, 1'700'000'000'500);
+  EXPECT_EQ(older.partial_lag, (PartialLag{{"a", {}}, {"b", {{"t", 3}}}}));
+  BrokerPageFacts current;
+  ReadTopicBytes("dohle_group_coordinator_partitions 50\n" + page, &totals, &current);
+  EXPECT_TRUE(current.partial_lag.empty());
+}
+
 TEST(TopicByteRatesTest, OfAllBrokersAndAcrossRestarts) {
   TopicByteRates rates;
   EXPECT_EQ(rates.Of("t").in, 0);

@@ -162,7 +162,8 @@ bool NeedsReplication(const TopicResource& resource, const api::TopicStatus& sta
 bool HasScalingNews(const TopicResource& resource, const api::TopicStatus& status,
                     const std::optional<TopicScaling>& scaling);
 
-// Returns true if the difference is not worth a write. Measurements may differ by up to 10 percent.
+// Returns true if the difference is not worth a write. Measurements may differ by up to 10 percent, except
+// for the lag in records, which must be equal.
 bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b);
 
 }  // namespace dohle::reconcile

@@ -273,6 +273,14 @@ TEST(TopicPlanTest, SmallChangesOfMeasuresAreNoChange) {
   b.bytes = 1000;
   b.largest_lag = {"g", 5, 1.0};
   EXPECT_FALSE(SameStatus(a, b));
+  a.largest_lag = {"g", 9000, 100.0};
+  b.largest_lag = {"g", 9000, 105.0};
+  EXPECT_TRUE(SameStatus(a, b));
+  b.largest_lag->records = 9001;
+  EXPECT_FALSE(SameStatus(a, b)) << "the lag in records is exact";
+  b = a;
+  a.records_in_per_second = 0.5;
+  EXPECT_FALSE(SameStatus(a, b)) << "a rate returns to zero";
 }
 
 }  // namespace

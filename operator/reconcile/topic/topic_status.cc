@@ -8,6 +8,7 @@ namespace dohle::reconcile {
 namespace {
 
 bool BeyondATenth(double a, double b) {
+  if ((a == 0) != (b == 0)) return true;  // An idle topic must not keep a small rate forever.
   return std::abs(a - b) > 0.1 * std::max(std::abs(a), std::abs(b)) && std::abs(a - b) > 1;
 }
 
@@ -43,10 +44,9 @@ bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {
   }
   if (!SameScaling(a.autoscaling, b.autoscaling)) return false;
   if (a.largest_lag.has_value() != b.largest_lag.has_value()) return false;
-  return !a.largest_lag || (a.largest_lag->group == b.largest_lag->group &&
-                            !BeyondATenth(static_cast<double>(a.largest_lag->records),
-                                          static_cast<double>(b.largest_lag->records)) &&
-                            !BeyondATenth(a.largest_lag->seconds, b.largest_lag->seconds));
+  return !a.largest_lag ||
+         (a.largest_lag->group == b.largest_lag->group && a.largest_lag->records == b.largest_lag->records &&
+          !BeyondATenth(a.largest_lag->seconds, b.largest_lag->seconds));
 }
 
 }  // namespace dohle::reconcile

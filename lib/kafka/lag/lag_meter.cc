@@ -1,0 +1,177 @@
+#include "lib/kafka/lag/lag_meter.h"
+
+#include <algorithm>
+#include <list>
+#include <map>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "lib/env/executor.h"
+#include "lib/env/one_shot.h"
+#include "lib/env/yield.h"
+#include "lib/kafka/record.h"
+
+namespace dohle::kafka::lag {
+namespace {
+
+// The budget for reading records from one leader.
+constexpr double kReadBytesPerSecond = 1 << 20;
+constexpr double kMaxBudgetBytes = 16 << 20;
+constexpr int kMaxFetchesPerMeasurement = 64;
+constexpr int64_t kMaxFetchBytes = 4 << 20;
+
+// The size of a batch is unknown before it is read. A read therefore starts small, and grows if it returns no
+// whole batch.
+constexpr int32_t kFirstReadBytes = 4 << 10;
+constexpr int32_t kReadGrowthFactor = 8;
+constexpr int32_t kMaxReadBytes = 2 << 20;
+
+constexpr size_t kMaxDecompressedBytes = size_t{64} << 20;
+
+struct PendingRead {
+  RecordSearch search;
+  int32_t max_bytes = kFirstReadBytes;
+};
+using PendingReads = std::list<PendingRead>;
+
+// Continues `search` in `bytes`. Returns false if `bytes` holds no whole batch that brings it forward.
+bool ContinueSearch(std::string_view bytes, RecordSearch* search) {
+  const int64_t began_at = search->next_offset;
+  BatchCursor cursor(bytes);
+  while (const std::optional<RecordBatchView> batch = cursor.Next()) {
+    if (batch->next_offset().value() <= search->next_offset) continue;
+    if (!batch->is_control()) {
+      StatusOr<RecordReader> reader = RecordReader::Open(*batch, kMaxDecompressedBytes);
+      Record record;
+      while (reader.ok() && reader->Next(&record)) {
+        if (record.offset.value() < search->next_offset) continue;
+        search->timestamp_ms = record.timestamp_ms;
+        return true;
+      }
+      // The header still gives an approximate time for a batch that cannot be decoded.
+      if (!reader.ok() || !reader->status().ok()) {
+        search->timestamp_ms = batch->max_timestamp();
+        return true;
+      }
+    }
+    search->next_offset = batch->next_offset().value();
+  }
+  return search->next_offset > began_at;
+}
+
+// Removes the reads for the next Fetch request from `pending`. A request can name a partition only once.
+PendingReads TakeNextFetch(PendingReads* pending) {
+  PendingReads taken;
+  std::set<std::pair<std::string_view, PartitionIndex>> partitions;
+  int64_t bytes = 0;
+  for (auto it = pending->begin(); it != pending->end() && bytes < kMaxFetchBytes;) {
+    const auto read = it++;
+    if (!partitions.emplace(read->search.partition.topic, read->search.partition.partition).second) continue;
+    bytes += read->max_bytes;
+    taken.splice(taken.end(), *pending, read);
+  }
+  return taken;
+}
+
+}  // namespace
+
+struct LagMeter::State {
+  struct Leader {
+    bool busy = false;
+    double budget_bytes = kMaxBudgetBytes;
+    std::optional<env::MonotonicTime> refilled_at;
+  };
+
+  explicit State(const env::Clock& clock_to_use) : clock(clock_to_use) {}
+
+  const env::Clock& clock;
+  LagTracker tracker;
+  std::map<NodeId, Leader> leaders;
+};
+
+// The reads that one call of Measure() has started.
+struct LagMeter::Round {
+  std::shared_ptr<State> state;
+  std::shared_ptr<LogReader> reader;
+  size_t running = 0;
+  std::shared_ptr<env::OneShot<bool>> finished = std::make_shared<env::OneShot<bool>>();
+};
+
+LagMeter::LagMeter(const env::Clock& clock) : state_(std::make_shared<State>(clock)) {}
+
+env::Task<std::shared_ptr<const LagSnapshot>> LagMeter::Measure(std::shared_ptr<LogReader> reader,
+                                                                std::vector<TopicLeaders> topics,
+                                                                std::vector<ConsumerGroup> groups,
+                                                                absl::Duration timeout) {
+  const auto round = std::make_shared<Round>();
+  round->state = state_;
+  round->reader = std::move(reader);
+  state_->tracker.Begin(std::move(topics), std::move(groups));
+  std::map<NodeId, std::vector<TopicPartition>> by_leader = state_->tracker.PartitionsByLeader();
+  // A leader that still owes a response to an earlier measurement gets no further request.
+  std::erase_if(by_leader, [this](const auto& entry) { return state_->leaders[entry.first].busy; });
+  round->running = by_leader.size();
+  for (auto& [leader, partitions] : by_leader) {
+    state_->leaders[leader].busy = true;
+    env::Spawn(*env::Executor::Current(), ReadLeader(round, leader, std::move(partitions)));
+  }
+  if (round->running > 0) co_await round->finished->WaitFor(timeout);
+  co_return state_->tracker.Finish(state_->clock.WallTimeMs());
+}
+
+env::Task<void> LagMeter::ReadLeader(std::shared_ptr<Round> round, NodeId leader,
+                                     std::vector<TopicPartition> partitions) {
+  State& state = *round->state;
+  const std::vector<std::optional<LogBounds>> bounds = co_await round->reader->ReadBounds(leader, partitions);
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    if (bounds[i]) state.tracker.SetBounds(partitions[i], *bounds[i]);
+  }
+  std::vector<RecordSearch> searches = state.tracker.PendingSearches(partitions, state.clock.WallTimeMs());
+  co_await Search(round.get(), leader, std::move(searches));
+  state.leaders[leader].busy = false;
+  if (--round->running == 0) round->finished->Set(true);
+}
+
+env::Task<void> LagMeter::Search(Round* round, NodeId leader, std::vector<RecordSearch> searches) {
+  State& state = *round->state;
+  State::Leader& budget = state.leaders[leader];
+  const env::MonotonicTime now = state.clock.Now();
+  const double idle_seconds = absl::ToDoubleSeconds(now - budget.refilled_at.value_or(now));
+  budget.budget_bytes = std::min(budget.budget_bytes + idle_seconds * kReadBytesPerSecond, kMaxBudgetBytes);
+  budget.refilled_at = now;
+
+  PendingReads pending;
+  for (RecordSearch& search : searches) pending.push_back({std::move(search)});
+  for (int i = 0; i < kMaxFetchesPerMeasurement && !pending.empty() && budget.budget_bytes > 0; ++i) {
+    PendingReads reads = TakeNextFetch(&pending);
+    std::vector<BatchRequest> requests;
+    for (const PendingRead& read : reads) {
+      requests.push_back({read.search.partition, read.search.next_offset, read.max_bytes});
+    }
+    const std::vector<std::optional<std::string>> responses =
+        co_await round->reader->ReadBatches(leader, std::move(requests));
+    PendingReads unfinished;
+    bool first = true;
+    for (const std::optional<std::string>& bytes : responses) {
+      PendingRead read = std::move(reads.front());
+      reads.pop_front();
+      if (!bytes) continue;
+      budget.budget_bytes -= static_cast<double>(bytes->size());
+      const bool advanced = ContinueSearch(*bytes, &read.search);
+      // The first partition is not limited in size. If it returns nothing, compaction has emptied its tail.
+      if (std::exchange(first, false) && bytes->empty()) read.search.next_offset = read.search.end;
+      if (read.search.finished()) {
+        state.tracker.SetResult(read.search, state.clock.WallTimeMs());
+      } else {
+        if (!advanced) read.max_bytes = std::min(read.max_bytes * kReadGrowthFactor, kMaxReadBytes);
+        unfinished.push_back(std::move(read));
+      }
+      // Decompressing many large batches in a row would block the event loop.
+      if (bytes->size() > static_cast<size_t>(kFirstReadBytes)) co_await env::Yield();
+    }
+    pending.splice(pending.begin(), unfinished);
+  }
+}
+
+}  // namespace dohle::kafka::lag

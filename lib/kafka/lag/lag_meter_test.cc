@@ -1,0 +1,177 @@
+#include "lib/kafka/lag/lag_meter.h"
+
+#include <gtest/gtest.h>
+
+#include <cmath>
+
+#include "lib/env/sim/run_in_world.h"
+#include "lib/env/sim/sim_world.h"
+#include "lib/env/sleep.h"
+#include "lib/kafka/lag/lag_series.h"
+#include "lib/kafka/record_batch_builder.h"
+
+namespace dohle::kafka::lag {
+namespace {
+
+// Holds the partitions of one topic in memory. Broker N leads partition N.
+class FakeLogs : public LogReader {
+ public:
+  struct Log {
+    LogBounds bounds;
+    std::map<int64_t, std::string> batches;  // The key is the last offset.
+    absl::Duration delay;
+    bool fails = false;
+  };
+
+  env::Task<std::vector<std::optional<LogBounds>>> ReadBounds(
+      NodeId, std::vector<TopicPartition> partitions) override {
+    std::vector<std::optional<LogBounds>> bounds;
+    for (const TopicPartition& partition : partitions) {
+      const Log& log = logs[partition.partition.value()];
+      if (log.delay > absl::ZeroDuration()) co_await env::Sleep(log.delay);
+      bounds.push_back(log.fails ? std::nullopt : std::optional(log.bounds));
+    }
+    co_return bounds;
+  }
+
+  env::Task<std::vector<std::optional<std::string>>> ReadBatches(
+      NodeId, std::vector<BatchRequest> requests) override {
+    std::vector<std::optional<std::string>> results;
+    for (const BatchRequest& request : requests) {
+      const std::string& batch =
+          logs[request.partition.partition.value()].batches.lower_bound(request.offset)->second;
+      const size_t size = results.empty() ? batch.size() : static_cast<size_t>(request.max_bytes);
+      results.emplace_back(batch.substr(0, size));
+      bytes_read += results.back()->size();
+    }
+    co_return results;
+  }
+
+  std::map<int32_t, Log> logs;
+  size_t bytes_read = 0;
+};
+
+class LagMeterTest : public testing::Test {
+ protected:
+  ~LagMeterTest() override { node_.Crash(env::SimNode::Death::kProcess); }
+
+  // Appends one batch with a record of each age.
+  void Append(int32_t partition, const std::vector<int64_t>& ages_seconds, BatchOptions options = {},
+              size_t value_bytes = 1) {
+    FakeLogs::Log& log = logs_->logs[partition];
+    options.base_offset = Offset(log.bounds.end);
+    RecordBatchBuilder builder(options);
+    for (const int64_t age : ages_seconds) {
+      builder.Append(node_.env().clock.WallTimeMs() - age * 1000, std::nullopt,
+                     std::string(value_bytes, 'x'));
+    }
+    log.bounds.end = builder.next_offset().value();
+    log.batches[log.bounds.end - 1] = *builder.Build();
+  }
+
+  // Measures a group with these committed offsets.
+  TopicLag Measure(std::map<int32_t, int64_t> committed) {
+    TopicLeaders topic{"t", id_, {}};
+    for (const auto& [index, log] : logs_->logs) topic.leaders.emplace_back(one_leader_ ? 0 : index);
+    ConsumerGroup group{"g", 1, {{"t", std::move(committed)}, {"deleted", {{0, 5}}}}};
+    snapshot_ = env::RunInWorld(world_, *node_.env().executors.front(),
+                                meter_.Measure(logs_, {topic}, {group}, absl::Seconds(1)))
+                    .value();
+    EXPECT_EQ(snapshot_->lags.size(), 1u);
+    return snapshot_->lags.at(0);
+  }
+
+  std::vector<double> Samples(LagSeries series) const {
+    std::vector<double> values;
+    VisitSamples(*snapshot_, series, {}, [&](const SampleLabels&, double value) { values.push_back(value); });
+    return values;
+  }
+
+  env::SimWorld world_{1};
+  env::SimNode& node_ = world_.AddNode("meter");
+  const std::shared_ptr<FakeLogs> logs_ = std::make_shared<FakeLogs>();
+  LagMeter meter_{node_.env().clock};
+  TopicId id_{1, 1};
+  bool one_leader_ = false;
+  std::shared_ptr<const LagSnapshot> snapshot_;
+};
+
+TEST_F(LagMeterTest, CountsEveryPartitionButNoDeletedRecords) {
+  for (int32_t partition = 0; partition < 4; ++partition) Append(partition, {90, 60, 30});
+  logs_->logs[2].bounds.start = 2;
+  const TopicLag lag = Measure({{0, 1}, {2, 1}, {3, 9}});
+  EXPECT_EQ(Samples(LagSeries::kLag), (std::vector<double>{2, 3, 1, 0}));
+  EXPECT_EQ(Samples(LagSeries::kLagSum), std::vector<double>{6});
+  EXPECT_EQ(Samples(LagSeries::kCurrentOffset), (std::vector<double>{1, 1, 9}));
+  EXPECT_EQ(Samples(LagSeries::kStalePartitions), std::vector<double>{0});
+  const std::vector<double> ages = {60, 90, 30, 0};
+  for (size_t i = 0; i < ages.size(); ++i) EXPECT_NEAR(lag.partitions[i].seconds.value(), ages[i], 0.5) << i;
+}
+
+TEST_F(LagMeterTest, FindsTheRecordInLargeAndCompressedBatchesAndAfterMarkers) {
+  one_leader_ = true;
+  Append(0, {50, 40}, {.codec = Codec::kZstd});
+  Append(1, {50, 30}, {}, 100'000);
+  Append(2, {50}, {.control = true});
+  Append(2, {20});
+  Append(3, {50}, {.control = true});
+  const TopicLag lag = Measure({{0, 1}, {1, 1}});
+  const std::vector<double> ages = {40, 30, 20, 0};
+  for (size_t i = 0; i < ages.size(); ++i) EXPECT_NEAR(lag.partitions[i].seconds.value(), ages[i], 0.5) << i;
+  const size_t bytes_read = logs_->bytes_read;
+  Measure({{0, 1}, {1, 1}});
+  EXPECT_EQ(logs_->bytes_read, bytes_read) << "a position that has not changed is not read again";
+}
+
+TEST_F(LagMeterTest, ALeaderThatHangsKeepsItsLastLag) {
+  Append(0, {10, 10});
+  Append(1, {20, 20, 20});
+  Measure({});
+  logs_->logs[1].delay = absl::Seconds(30);
+  Append(0, {0});
+  const TopicLag lag = Measure({});
+  EXPECT_EQ(lag.Records(), 6);
+  EXPECT_NEAR(lag.Seconds(), 21, 0.5);
+  EXPECT_EQ(Samples(LagSeries::kStalePartitions), std::vector<double>{1});
+  const int64_t before_ms = snapshot_->time_ms;
+  Measure({});
+  EXPECT_LT(snapshot_->time_ms - before_ms, 500) << "the next measurement does not wait for that leader";
+}
+
+TEST_F(LagMeterTest, ALeaderThatNeverRespondedMakesTheSumUnknown) {
+  Append(0, {10});
+  Append(1, {10});
+  Measure({});
+  id_ = TopicId(2, 2);  // The values of a deleted topic of the same name must not be used.
+  logs_->logs[1].fails = true;
+  EXPECT_EQ(Measure({}).Records(), std::nullopt);
+  EXPECT_TRUE(std::isnan(Samples(LagSeries::kLagSum).at(0)));
+}
+
+TEST_F(LagMeterTest, ReadsWithinItsBudgetAndReachesEveryPartition) {
+  one_leader_ = true;
+  for (int32_t partition = 0; partition < 40; ++partition) Append(partition, {10}, {}, 900'000);
+  EXPECT_EQ(Measure({}).Records(), 40);
+  EXPECT_LT(logs_->bytes_read, size_t{22} << 20);
+  EXPECT_GT(Samples(LagSeries::kStalePartitions).at(0), 0);
+  for (int i = 0; i < 3; ++i) {
+    world_.RunFor(absl::Seconds(15));
+    Measure({});
+  }
+  EXPECT_EQ(Samples(LagSeries::kStalePartitions).at(0), 0);
+}
+
+TEST_F(LagMeterTest, SumsStayCompleteBeyondTheLimitOnSeries) {
+  auto snapshot = std::make_shared<LagSnapshot>();
+  PartitionLag one;
+  one.records = 1;
+  snapshot->lags.push_back({"large", "t", std::vector(kMaxPartitionSeries + 1, one)});
+  snapshot->lags.push_back({"small", "t", {one}});
+  snapshot_ = snapshot;
+  EXPECT_EQ(Samples(LagSeries::kLag).size(), 1u);
+  EXPECT_EQ(Samples(LagSeries::kLagSum), (std::vector<double>{kMaxPartitionSeries + 1, 1}));
+  EXPECT_EQ(Samples(LagSeries::kLeftOut), std::vector<double>{kMaxPartitionSeries + 1});
+}
+
+}  // namespace
+}  // namespace dohle::kafka::lag

@@ -1,0 +1,92 @@
+#include "lib/kafka/lag/lag_series.h"
+
+#include <algorithm>
+#include <limits>
+#include <string>
+
+namespace dohle::kafka::lag {
+namespace {
+
+constexpr LagFamily kLagFamilies[] = {
+    {LagSeries::kCurrentOffset, "kafka_consumergroup_current_offset",
+     "The offset that the group has committed."},
+    {LagSeries::kCurrentOffsetSum, "kafka_consumergroup_current_offset_sum",
+     "The sum of the group's committed offsets in the topic."},
+    {LagSeries::kLag, "kafka_consumergroup_lag", "The number of records that the group has not read."},
+    {LagSeries::kLagSeconds, "kafka_consumergroup_lag_seconds",
+     "The age of the oldest record that the group has not read."},
+    {LagSeries::kLagSum, "kafka_consumergroup_lag_sum", "The group's lag in all partitions of the topic."},
+    {LagSeries::kMembers, "kafka_consumergroup_members", "The number of members of the group."},
+    {LagSeries::kStalePartitions, "dohle_consumergroup_stale_partitions",
+     "The number of partitions whose lag is unknown or comes from an earlier measurement."},
+    {LagSeries::kLeftOut, "dohle_cluster_lags_left_out",
+     "The number of pairs of group and partition that exceed the limit on series."},
+};
+
+template <typename Number>
+double ValueOrNan(const std::optional<Number>& value) {
+  return value ? static_cast<double>(*value) : std::numeric_limits<double>::quiet_NaN();
+}
+
+// Returns nothing if `series` has no sample for the partition.
+std::optional<double> PartitionValue(const PartitionLag& lag, LagSeries series) {
+  if (series == LagSeries::kLag) return ValueOrNan(lag.records);
+  if (series == LagSeries::kLagSeconds) return ValueOrNan(lag.seconds);
+  if (series == LagSeries::kCurrentOffset && lag.committed) return static_cast<double>(*lag.committed);
+  return std::nullopt;
+}
+
+// Returns nothing if `series` has no sample for the topic as a whole.
+std::optional<double> TopicValue(const TopicLag& lag, LagSeries series) {
+  if (series == LagSeries::kLagSum) return ValueOrNan(lag.Records());
+  if (series == LagSeries::kStalePartitions) {
+    return static_cast<double>(std::ranges::count_if(lag.partitions, &PartitionLag::stale));
+  }
+  if (series != LagSeries::kCurrentOffsetSum) return std::nullopt;
+  double sum = 0;
+  for (const PartitionLag& partition : lag.partitions)
+    sum += static_cast<double>(partition.committed.value_or(0));
+  return sum;
+}
+
+}  // namespace
+
+std::span<const LagFamily> LagFamilies() { return kLagFamilies; }
+
+void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels labels,
+                  const SampleVisitor& visit) {
+  const size_t common = labels.size();
+  if (series == LagSeries::kMembers) {
+    for (const GroupSize& group : snapshot.groups) {
+      labels.resize(common);
+      labels.emplace_back("consumergroup", group.group);
+      visit(labels, group.members);
+    }
+    return;
+  }
+  size_t room = kMaxPartitionSeries;
+  size_t left_out = 0;
+  for (const TopicLag& lag : snapshot.lags) {
+    labels.resize(common);
+    labels.emplace_back("consumergroup", lag.group);
+    labels.emplace_back("topic", lag.topic);
+    if (const std::optional<double> value = TopicValue(lag, series)) visit(labels, *value);
+    if (lag.partitions.size() > room) {
+      left_out += lag.partitions.size();
+      continue;
+    }
+    room -= lag.partitions.size();
+    labels.emplace_back("partition", "");
+    for (const PartitionLag& partition : lag.partitions) {
+      const std::optional<double> value = PartitionValue(partition, series);
+      if (!value) continue;
+      const std::string index = std::to_string(partition.partition);
+      labels.back().second = index;
+      visit(labels, *value);
+    }
+  }
+  labels.resize(common);
+  if (series == LagSeries::kLeftOut) visit(labels, static_cast<double>(left_out));
+}
+
+}  // namespace dohle::kafka::lag

@@ -1,0 +1,49 @@
+// Turns a LagSnapshot into Prometheus samples. The names and labels that start with kafka_ are those of
+// kafka_exporter. The function is pure, and any thread may call it.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "lib/kafka/lag/lag_snapshot.h"
+
+namespace dohle::kafka::lag {
+
+// A snapshot yields series for at most this many pairs of group and partition. A group's topic that does not
+// fit has no series for single partitions, but its sums are still complete.
+inline constexpr size_t kMaxPartitionSeries = 100'000;
+
+enum class LagSeries {
+  kCurrentOffset,
+  kCurrentOffsetSum,
+  kLag,
+  kLagSeconds,
+  kLagSum,
+  kMembers,
+  kStalePartitions,
+  kLeftOut,
+};
+
+// A metric family. All of these families are gauges.
+struct LagFamily {
+  LagSeries series;
+  std::string_view name;
+  std::string_view help;
+};
+
+std::span<const LagFamily> LagFamilies();
+
+// The labels are valid only during the call.
+using SampleLabels = std::vector<std::pair<std::string_view, std::string_view>>;
+using SampleVisitor = std::function<void(const SampleLabels& labels, double value)>;
+
+// Calls `visit` for each sample of `series`. The labels of each sample start with `common_labels`. An unknown
+// lag is NaN, so that a sum which includes it is NaN as well and is not silently too small.
+void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels common_labels,
+                  const SampleVisitor& visit);
+
+}  // namespace dohle::kafka::lag

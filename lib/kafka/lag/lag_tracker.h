@@ -1,0 +1,95 @@
+// Computes consumer lag from committed offsets, log bounds and record timestamps. The tracker performs no
+// I/O: LagMeter asks it what must be read, and passes the responses back. It is not thread-safe.
+//
+// The tracker remembers the last response for each partition. A leader that does not respond therefore leaves
+// the lag at its last known value, marked as stale, and never removes the partition from a sum.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/base/ids.h"
+#include "lib/kafka/lag/lag_snapshot.h"
+
+namespace dohle::kafka::lag {
+
+struct TopicLeaders {
+  std::string topic;
+  TopicId id;
+  std::vector<NodeId> leaders;  // Indexed by partition. kNoNode marks an offline partition.
+};
+
+struct ConsumerGroup {
+  std::string id;
+  int32_t members = 0;
+  // Maps each topic that the group consumes to the committed offsets by partition, which may be empty.
+  std::map<std::string, std::map<int32_t, int64_t>, std::less<>> topics;
+  // True if the coordinator did not respond, so that these values come from an earlier response.
+  bool stale = false;
+};
+
+// The search for the oldest record that a group has not read.
+struct RecordSearch {
+  TopicPartition partition;
+  int64_t position = 0;  // The group's first unread offset.
+  int64_t next_offset =
+      0;            // The search continues here. There is no record between `position` and this offset.
+  int64_t end = 0;  // The search stops at this offset.
+  std::optional<int64_t> timestamp_ms;  // Set when the record has been found.
+
+  bool finished() const { return timestamp_ms.has_value() || next_offset >= end; }
+};
+
+class LagTracker {
+ public:
+  // Starts a measurement of `topics` and `groups`. Forgets all other topics and groups, and topics whose id
+  // has changed. Offsets that a group has committed for a topic outside of `topics` are ignored.
+  void Begin(std::vector<TopicLeaders> topics, std::vector<ConsumerGroup> groups);
+
+  // Returns the partitions whose bounds must be read, by leader.
+  std::map<NodeId, std::vector<TopicPartition>> PartitionsByLeader() const;
+  void SetBounds(const TopicPartition& partition, LogBounds bounds);
+
+  // Returns the searches that are needed in `partitions`, whose bounds have been set. The partitions that
+  // have waited longest come first, so that a caller with a limited budget serves all of them in turn.
+  std::vector<RecordSearch> PendingSearches(const std::vector<TopicPartition>& partitions, int64_t now_ms);
+  // Stores the result of a finished search. All times are in milliseconds since the epoch.
+  void SetResult(const RecordSearch& search, int64_t now_ms);
+
+  // Returns the lag according to everything that is known at this moment.
+  std::shared_ptr<const LagSnapshot> Finish(int64_t now_ms);
+
+ private:
+  struct SearchResult {
+    int64_t next_offset = 0;
+    std::optional<int64_t> timestamp_ms;
+    int64_t searched_ms = 0;
+  };
+  struct Partition {
+    NodeId leader = kNoNode;
+    std::optional<LogBounds> bounds;
+    bool bounds_are_current = false;
+    std::vector<int64_t> committed;  // One offset for each consuming group, or 0 if it has not committed.
+    std::map<int64_t, SearchResult> results;  // The key is the position at which the search began.
+    int64_t searched_ms = 0;
+  };
+  struct Topic {
+    TopicId id;
+    std::vector<Partition> partitions;
+  };
+
+  Partition* Find(const TopicPartition& partition);
+  const TopicLag* PreviousLag(const std::string& group, const std::string& topic) const;
+  void FillLag(const Partition& partition, const PartitionLag* previous, int64_t now_ms,
+               PartitionLag* lag) const;
+
+  std::map<std::string, Topic, std::less<>> topics_;
+  std::vector<ConsumerGroup> groups_;  // Sorted by id.
+  std::shared_ptr<const LagSnapshot> previous_;
+};
+
+}  // namespace dohle::kafka::lag

@@ -1,0 +1,73 @@
+#include "lib/kafka/lag/log_reader.h"
+
+#include <map>
+#include <string_view>
+
+#include "lib/kafka/client/admin.h"
+#include "lib/kafka/messages/fetch_request.h"
+#include "lib/kafka/messages/fetch_response.h"
+#include "lib/kafka/replica_id.h"
+
+namespace dohle::kafka::lag {
+namespace {
+
+constexpr VersionRange kFetchByTopicName{7, 12};
+
+FetchRequest ToFetchRequest(const std::vector<BatchRequest>& requests) {
+  FetchRequest fetch;
+  fetch.replica_id = kDebuggingReplicaId;
+  for (const BatchRequest& request : requests) {
+    // The order of the partitions must be kept, even if a topic then appears several times.
+    if (fetch.topics.empty() || fetch.topics.back().topic.view() != request.partition.topic) {
+      fetch.topics.emplace_back().topic = request.partition.topic;
+    }
+    auto& partition = fetch.topics.back().partitions.emplace_back();
+    partition.partition = request.partition.partition.value();
+    partition.fetch_offset = request.offset;
+    partition.partition_max_bytes = request.max_bytes;
+  }
+  return fetch;
+}
+
+}  // namespace
+
+env::Task<std::vector<std::optional<LogBounds>>> RemoteLogReader::ReadBounds(
+    NodeId leader, std::vector<TopicPartition> partitions) {
+  std::vector<client::LeaderOfPartition> wanted;
+  for (TopicPartition& partition : partitions) {
+    wanted.push_back({std::move(partition.topic), partition.partition.value(), leader});
+  }
+  // Both offsets only grow, so reading the start first guarantees that it does not exceed the end.
+  client::Admin admin(*client_);
+  const std::vector<StatusOr<int64_t>> starts = co_await admin.EarliestOffsets(wanted);
+  const std::vector<StatusOr<int64_t>> ends = co_await admin.LatestOffsets(wanted);
+  std::vector<std::optional<LogBounds>> bounds(wanted.size());
+  for (size_t i = 0; i < wanted.size(); ++i) {
+    if (starts[i].ok() && ends[i].ok()) bounds[i] = LogBounds{*starts[i], *ends[i]};
+  }
+  co_return bounds;
+}
+
+env::Task<std::vector<std::optional<std::string>>> RemoteLogReader::ReadBatches(
+    NodeId leader, std::vector<BatchRequest> requests) {
+  std::vector<std::optional<std::string>> batches(requests.size());
+  FetchRequest fetch = ToFetchRequest(requests);
+  const auto response = co_await client_->Call<FetchResponse>(client::Route::Broker(leader), std::move(fetch),
+                                                              kFetchByTopicName);
+  if (!response.ok() || response->message.error_code != 0) co_return batches;
+  std::map<std::pair<std::string_view, int32_t>, size_t> indexes;
+  for (size_t i = 0; i < requests.size(); ++i) {
+    indexes[{requests[i].partition.topic, requests[i].partition.partition.value()}] = i;
+  }
+  for (const auto& topic : response->message.responses) {
+    for (const auto& partition : topic.partitions) {
+      const auto index = indexes.find({topic.topic.view(), partition.partition_index});
+      if (index == indexes.end() || partition.error_code != 0) continue;
+      batches[index->second].emplace(partition.records ? partition.records->contiguous()
+                                                       : std::string_view());
+    }
+  }
+  co_return batches;
+}
+
+}  // namespace dohle::kafka::lag

@@ -1,0 +1,56 @@
+// The two reads from partition leaders that a measurement of lag needs.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lib/base/ids.h"
+#include "lib/env/task.h"
+#include "lib/kafka/client/cluster_client.h"
+#include "lib/kafka/lag/lag_snapshot.h"
+
+namespace dohle::kafka::lag {
+
+struct BatchRequest {
+  TopicPartition partition;
+  int64_t offset = 0;
+  int32_t max_bytes = 0;
+};
+
+// Both functions return one result for each element of their argument, in the same order. A result is empty
+// if the read failed, for example because `leader` is unreachable or no longer leads the partition. A
+// partition may appear only once in a call. All calls are made on one executor.
+class LogReader {
+ public:
+  virtual ~LogReader() = default;
+
+  virtual env::Task<std::vector<std::optional<LogBounds>>> ReadBounds(
+      NodeId leader, std::vector<TopicPartition> partitions) = 0;
+
+  // Reads record batches without waiting for new records. As in a Fetch request (KIP-74), the first partition
+  // that has records returns at least one whole batch. The other partitions return no whole batch if their
+  // first batch is larger than `max_bytes`.
+  virtual env::Task<std::vector<std::optional<std::string>>> ReadBatches(
+      NodeId leader, std::vector<BatchRequest> requests) = 0;
+};
+
+// Reads over the Kafka protocol, from Dohle or from Apache Kafka. Dohle does not count these reads as
+// consumer traffic. The reader must be used on the executor of `client`.
+class RemoteLogReader : public LogReader {
+ public:
+  explicit RemoteLogReader(std::shared_ptr<client::ClusterClient> client) : client_(std::move(client)) {}
+
+  env::Task<std::vector<std::optional<LogBounds>>> ReadBounds(
+      NodeId leader, std::vector<TopicPartition> partitions) override;
+  env::Task<std::vector<std::optional<std::string>>> ReadBatches(NodeId leader,
+                                                                 std::vector<BatchRequest> requests) override;
+
+ private:
+  const std::shared_ptr<client::ClusterClient> client_;
+};
+
+}  // namespace dohle::kafka::lag

@@ -1,0 +1,40 @@
+// Reads the consumer groups of a Kafka cluster, with their committed offsets and subscribed topics.
+//
+// A group whose coordinator does not respond keeps its last known values and is marked as stale. A group is
+// dropped only after its coordinator has confirmed that the group has no offsets, and no broker lists it.
+//
+// The collector must be used on the executor of the client, and its calls must not overlap.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "lib/env/task.h"
+#include "lib/kafka/client/admin.h"
+#include "lib/kafka/lag/lag_tracker.h"
+
+namespace dohle::reconcile {
+
+class GroupCollector {
+ public:
+  // Updates groups(). Returns the first error, in which case groups that were never seen may be missing.
+  env::Task<Status> Refresh(kafka::client::ClusterClient* client);
+  // Marks all groups as stale. The caller uses it when the whole cluster is unreachable.
+  void MarkStale();
+
+  std::vector<kafka::lag::ConsumerGroup> groups() const;
+
+ private:
+  struct Group {
+    std::vector<kafka::client::CommittedOffset> offsets;
+    kafka::client::GroupDescription description;
+    bool stale = false;
+  };
+  env::Task<void> Describe(kafka::client::Admin* admin,
+                           const std::vector<kafka::client::GroupListing>* listings);
+
+  std::map<std::string, Group> groups_;
+};
+
+}  // namespace dohle::reconcile

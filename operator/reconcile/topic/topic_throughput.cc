@@ -1,0 +1,101 @@
+#include "operator/reconcile/topic/topic_throughput.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+namespace dohle::reconcile {
+namespace {
+
+// Traffic that is older than this, or than three measurements, is not added to the current rate.
+constexpr int64_t kOldestCountedTrafficMs = 60'000;
+// A process derives its start time from the boot time, which the kernel reports in whole seconds.
+constexpr int64_t kStartTimeErrorMs = 1000;
+
+double CounterIncrease(double before, double now) { return now >= before ? now - before : now; }
+
+}  // namespace
+
+void TopicThroughput::Add(int64_t now_ms, const std::vector<kafka::lag::TopicBounds>& topics,
+                          std::vector<BrokerCounters> brokers) {
+  if (previous_ms_ && now_ms < *previous_ms_) *this = TopicThroughput();  // The clock was set back.
+  if (!first_ms_) first_ms_ = now_ms;
+  AddRecords(topics);
+  AddBytes(now_ms, std::move(brokers));
+  for (auto& [name, topic] : topics_) {
+    topic.samples.push_back({now_ms, topic.total});
+    while (topic.samples.size() > 2 && now_ms - topic.samples[1].time_ms >= kThroughputWindowMs) {
+      topic.samples.pop_front();
+    }
+  }
+  previous_ms_ = now_ms;
+}
+
+void TopicThroughput::AddRecords(const std::vector<kafka::lag::TopicBounds>& topics) {
+  StringMap<Topic> known = std::exchange(topics_, {});
+  for (const kafka::lag::TopicBounds& bounds : topics) {
+    Topic& topic = topics_[bounds.topic];
+    if (const auto before = known.find(bounds.topic);
+        before != known.end() && before->second.id == bounds.id) {
+      topic = std::move(before->second);
+    } else if (previous_ms_) {
+      topic.samples.push_back({*previous_ms_, {}});
+    }
+    topic.id = bounds.id;
+    // A partition that has appeared since the previous measurement started at offset 0.
+    std::optional<int64_t> first_end;
+    if (previous_ms_) first_end = 0;
+    topic.ends.resize(std::max(topic.ends.size(), bounds.partitions.size()), first_end);
+    for (size_t i = 0; i < bounds.partitions.size(); ++i) {
+      if (!bounds.partitions[i]) continue;
+      const int64_t end = bounds.partitions[i]->end;
+      topic.total.records_in += static_cast<double>(std::max<int64_t>(end - topic.ends[i].value_or(end), 0));
+      topic.ends[i] = end;
+    }
+  }
+}
+
+void TopicThroughput::AddBytes(int64_t now_ms, std::vector<BrokerCounters> brokers) {
+  const int64_t oldest_ms =
+      now_ms - std::max(kOldestCountedTrafficMs, 3 * (now_ms - previous_ms_.value_or(now_ms)));
+  absl::erase_if(brokers_, [&](const auto& entry) { return entry.second.seen_ms < oldest_ms; });
+  for (BrokerCounters& counters : brokers) {
+    const auto known = brokers_.find(counters.address);
+    const bool same_process =
+        known != brokers_.end() &&
+        std::abs(known->second.counters.start_time_ms - counters.start_time_ms) <= kStartTimeErrorMs;
+    // The counters of a process that started recently began at zero. Those of any other unknown process only
+    // serve as the base for the next measurement.
+    const bool new_process =
+        previous_ms_ && counters.start_time_ms + kStartTimeErrorMs >= std::max(oldest_ms, *first_ms_);
+    for (const auto& [name, bytes] : counters.topics) {
+      const auto topic = topics_.find(name);
+      if (topic == topics_.end() || (!same_process && !new_process)) continue;
+      // A broker creates the counters of a topic with the first request, for example after a leader has
+      // moved.
+      TopicBytes before;
+      if (same_process) {
+        const StringMap<TopicBytes>& earlier = known->second.counters.topics;
+        if (const auto found = earlier.find(name); found != earlier.end()) before = found->second;
+      }
+      topic->second.total.bytes_in += CounterIncrease(before.in, bytes.in);
+      topic->second.total.bytes_out += CounterIncrease(before.out, bytes.out);
+    }
+    Broker& broker = brokers_[counters.address];
+    broker = {now_ms, std::move(counters)};
+  }
+}
+
+std::optional<Throughput> TopicThroughput::Of(std::string_view name) const {
+  const auto topic = topics_.find(name);
+  if (topic == topics_.end()) return std::nullopt;
+  const Sample& first = topic->second.samples.front();
+  const Sample& last = topic->second.samples.back();
+  if (last.time_ms <= first.time_ms) return std::nullopt;
+  const double seconds = static_cast<double>(last.time_ms - first.time_ms) / 1000;
+  return Throughput{(last.total.records_in - first.total.records_in) / seconds,
+                    (last.total.bytes_in - first.total.bytes_in) / seconds,
+                    (last.total.bytes_out - first.total.bytes_out) / seconds};
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,73 @@
+// Computes the throughput of each topic from repeated measurements. The class performs no I/O and is not
+// thread-safe.
+//
+// Each measurement adds the growth of every partition and of every broker's counters to one running total for
+// each topic. A rate is the slope of that total, so it does not depend on the broker that leads a partition.
+// The bytes that a broker handles between its last measurement and its shutdown are not counted.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lib/base/string_map.h"
+#include "lib/kafka/lag/lag_snapshot.h"
+#include "operator/reconcile/topic/broker_bytes.h"
+
+namespace dohle::reconcile {
+
+// A rate is the average over at least this time, once that much history exists.
+inline constexpr int64_t kThroughputWindowMs = 15'000;
+
+// The counters from the metrics page of one broker.
+struct BrokerCounters {
+  std::string address;
+  int64_t start_time_ms = 0;  // When the broker's process started, or 0 if the page does not say.
+  StringMap<TopicBytes> topics;
+};
+
+struct Throughput {
+  double records_in = 0;
+  double bytes_in = 0;
+  double bytes_out = 0;
+};
+
+class TopicThroughput {
+ public:
+  // Adds a measurement of all topics and of the brokers that responded. Other topics are forgotten. Times are
+  // in milliseconds since the epoch.
+  void Add(int64_t now_ms, const std::vector<kafka::lag::TopicBounds>& topics,
+           std::vector<BrokerCounters> brokers);
+
+  // Returns the rates per second, or nothing if the topic is unknown or there was only one measurement.
+  std::optional<Throughput> Of(std::string_view topic) const;
+
+ private:
+  struct Sample {
+    int64_t time_ms = 0;
+    Throughput total;
+  };
+  struct Topic {
+    TopicId id;
+    std::vector<std::optional<int64_t>> ends;  // The last known high watermark of each partition.
+    Throughput total;
+    std::deque<Sample> samples;
+  };
+  struct Broker {
+    int64_t seen_ms = 0;
+    BrokerCounters counters;
+  };
+
+  void AddRecords(const std::vector<kafka::lag::TopicBounds>& topics);
+  void AddBytes(int64_t now_ms, std::vector<BrokerCounters> brokers);
+
+  StringMap<Topic> topics_;
+  StringMap<Broker> brokers_;  // The key is the address.
+  std::optional<int64_t> first_ms_;
+  std::optional<int64_t> previous_ms_;
+};
+
+}  // namespace dohle::reconcile
