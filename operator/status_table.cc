@@ -21,8 +21,11 @@ std::string Why(const std::vector<api::Condition>& conditions) {
   if (degraded != nullptr && degraded->status == "True") return degraded->message;
   const api::Condition* ready = api::FindCondition(conditions, "Ready");
   if (ready != nullptr && ready->status != "True") return ready->message;
-  const api::Condition* progressing = api::FindCondition(conditions, "Progressing");
-  return progressing != nullptr && progressing->status == "True" ? progressing->message : "";
+  for (const char* type : {"Progressing", "UnknownConfig", "ConfigKept"}) {
+    const api::Condition* condition = api::FindCondition(conditions, type);
+    if (condition != nullptr && condition->status == "True") return condition->message;
+  }
+  return "";
 }
 
 bool Ready(const std::vector<api::Condition>& conditions) {

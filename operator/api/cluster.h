@@ -81,8 +81,8 @@ inline constexpr int32_t kControllerPort = 9093;  // of the quorum
 
 enum class BalanceMode { kAuto, kApprove, kOff };
 
-inline constexpr const char* kAutoThrottle = "Auto";  // what the network has to spare
-inline constexpr const char* kNoThrottle = "Off";
+inline constexpr const char* kAutoThrottle = "Auto";  // Uses the spare capacity of the network.
+inline constexpr const char* kNoThrottle = "Disabled";
 
 // How replicas are moved between brokers.
 struct Balance {
@@ -249,6 +249,8 @@ struct ClusterStatus {
   BalanceStatus balance;
   UpgradeStatus upgrade;
   std::optional<AutoscalingStatus> autoscaling;
+  // The values in effect for the fields that keep their value when they are omitted, in the shape of a spec.
+  RawJson effective;
 };
 inline constexpr size_t kMaxPlanSteps = 50;
 

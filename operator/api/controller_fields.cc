@@ -6,40 +6,49 @@ namespace dohle::api {
 namespace {
 
 std::span<const CelRule> OddRules() {
-  static const CelRule kRules[] = {
-      {"self % 2 == 1", "an even number of voters survives no more than one voter less: take an odd one"}};
+  static const CelRule kRules[] = {{"self % 2 == 1",
+                                    "The number of voters must be odd, because an additional voter that "
+                                    "makes it even tolerates no additional failure."}};
   return kRules;
 }
 
 void DescribeStorageOfController(FieldVisitor& v, DedicatedControllers& controllers) {
-  v.PlainText({.name = "size",
-               .doc = "How much the volume of each controller holds, as a Kubernetes quantity. When it gets "
-                      "more, volumes grow while they are used, if their class allows that; when it gets "
-                      "less, they are made anew, one controller at a time.",
-               .max_length = 32,
-               .form = &kSizeForm},
-              controllers.size);
-  v.OptionalText(
-      {.name = "storageClassName",
-       .doc = "The StorageClass; the cluster's default one if not set. When it is another one, volumes "
-              "are made anew, one controller at a time.",
-       .min_length = 1,
-       .max_length = 253},
-      controllers.storage_class_name);
+  v.PlainText(
+      {.name = "size",
+       .doc = "The size of each controller's volume, as a Kubernetes quantity. When you raise it, the "
+              "volumes grow while they are in use, if their StorageClass allows that. When you lower it, the "
+              "operator replaces one volume at a time. If omitted, the volumes keep their size.",
+       .kept_if_omitted = true,
+       .max_length = 32,
+       .form = &kSizeForm},
+      controllers.size);
+  v.OptionalText({.name = "storageClassName",
+                  .doc = "The StorageClass of the volumes. When you change it, the operator replaces one "
+                         "volume at a time. If omitted, the volumes keep their class, and new controllers "
+                         "use the default class of the Kubernetes cluster.",
+                  .kept_if_omitted = true,
+                  .min_length = 1,
+                  .max_length = 253},
+                 controllers.storage_class_name);
 }
 
 void DescribeDedicated(FieldVisitor& v, DedicatedControllers& controllers) {
-  v.Integer32({.name = "replicas",
-               .doc = "How many. It may be changed while the cluster runs: a new one votes once it has the "
-                      "metadata, one that leaves gives up its vote first.",
-               .minimum = 1,
-               .maximum = kMaxControllers,
-               .rules = OddRules()},
-              controllers.replicas);
-  v.Group({.name = "storage", .doc = "Where each keeps the metadata: one volume."},
+  v.Integer32(
+      {.name = "replicas",
+       .doc = "The number of dedicated controllers, which must be odd. You can change it while the cluster "
+              "runs. A new controller votes once it has copied the metadata, and a controller that is "
+              "removed leaves the quorum first. If omitted, the cluster keeps its controllers.",
+       .kept_if_omitted = true,
+       .minimum = 1,
+       .maximum = kMaxControllers,
+       .rules = OddRules()},
+      controllers.replicas);
+  v.Group({.name = "storage",
+           .doc = "Configures the volume on which each controller stores the metadata. If omitted, the "
+                  "controllers keep their volumes."},
           [&](FieldVisitor& w) { DescribeStorageOfController(w, controllers); });
   v.Raw({.name = "resources",
-         .doc = "What a controller asks for and gets at most (core/v1 ResourceRequirements)."},
+         .doc = "The resource requests and limits of each controller (core/v1 ResourceRequirements)."},
         controllers.resources);
 }
 
@@ -58,25 +67,28 @@ void DescribeController(FieldVisitor& v, ControllerStatus& c) {
 void DescribeControllers(FieldVisitor& v, ClusterSpec& spec) {
   v.OptionalInteger32(
       {.name = "controllers",
-       .doc = "How many of the brokers vote in the metadata quorum; if not set, 1 of 1 and 2, 3 "
-              "of 3 to 6, 5 of 7 and more. They are chosen by the operator.",
+       .doc = "The number of brokers that vote in the metadata quorum, which must be odd. The operator "
+              "chooses the voters. If omitted, there is 1 voter among 1 or 2 brokers, 3 among 3 to 6 "
+              "brokers, and 5 among more. A larger number that was set before stays in effect.",
        .minimum = 1,
        .maximum = kMaxControllers,
        .rules = OddRules()},
       spec.controllers);
   v.OptionalObject(
       {.name = "dedicatedControllers",
-       .doc = "Nodes that are controllers and nothing else (`NAME-controller-1000` and on). They vote in the "
-              "metadata quorum, and no broker does. May be added to a cluster that runs, and removed again: "
-              "the vote goes over first, then the brokers are restarted in their new role."},
+       .doc = "Runs the metadata quorum on separate nodes, named `NAME-controller-1000` and upwards, instead "
+              "of on the brokers. You can add them to a running cluster: the operator moves the quorum first "
+              "and then restarts the brokers in their new role. If omitted, existing dedicated controllers "
+              "stay. To remove them, replace this field with `controllers`.",
+       .kept_if_omitted = true},
       spec.dedicated_controllers, DescribeDedicated);
 }
 
 std::span<const CelRule> VotersRules() {
   static const CelRule kRules[] = {
       {"!has(self.controllers) || !has(self.dedicatedControllers)",
-       "controllers says how many brokers vote, and none does beside dedicatedControllers: remove one of "
-       "them"}};
+       "controllers and dedicatedControllers cannot both be set, because no broker votes in a cluster with "
+       "dedicated controllers. Remove one of the two fields."}};
   return kRules;
 }
 

@@ -40,9 +40,9 @@ TEST(CrdTest, TheDefaultsAreThoseOfDecoding) {
     FillDefaults(Schema(cluster_crd), object);
     object["spec"].erase("config");
     EXPECT_EQ(EncodeSpec(DecodeClusterSpec(object).value), decoded) << text;
-    // Everything that decoding fills in stands in the object already.
+    // The schema fills in the same values as decoding, except in the fields that are kept if omitted.
     for (const auto& [key, value] : decoded.items()) {
-      if (value.empty()) continue;
+      if (value.empty() || key == "brokers" || key == "storage") continue;
       EXPECT_EQ(object["spec"].value(key, Json()), value) << key;
     }
   }
@@ -54,8 +54,12 @@ TEST(CrdTest, TheDefaultsAreThoseOfDecoding) {
 
 // What the API server asks of structural schemas, as far as these could break it.
 void CheckStructural(const Json& schema, const std::string& path) {
-  const bool any = schema.contains("x-kubernetes-int-or-string");
-  EXPECT_NE(schema.contains("type"), any) << path;
+  const bool int_or_string = schema.contains("x-kubernetes-int-or-string");
+  if (!schema.contains("x-kubernetes-preserve-unknown-fields")) {
+    EXPECT_NE(schema.contains("type"), int_or_string) << path;
+  } else if (!schema.contains("type")) {
+    EXPECT_FALSE(schema.contains("x-kubernetes-validations")) << "CEL cannot read the untyped field " << path;
+  }
   if (path != ".metadata") {
     EXPECT_FALSE(schema.contains("properties") && schema.contains("additionalProperties")) << path;
   }
@@ -95,6 +99,18 @@ TEST(CrdTest, BothAreSmall) {
   EXPECT_GE(bytes, 10'000u);
 }
 
+TEST(CrdTest, NoDefaultCanReduceACluster) {
+  Json object = Json::parse(R"({"spec":{"dedicatedControllers":{"storage":{}},"autoscaling":{}}})");
+  FillDefaults(Schema(ClusterCrd()), object);
+  for (const char* path : {"/brokers", "/controllers", "/storage/volumes", "/autoscaling/minBrokers",
+                           "/dedicatedControllers/replicas", "/dedicatedControllers/storage/size"}) {
+    EXPECT_FALSE(object["spec"].contains(Json::json_pointer(path))) << path;
+  }
+  object = Json::parse(R"({"spec":{"storage":{"volumes":[{"name":"a"}]}}})");
+  FillDefaults(Schema(ClusterCrd()), object);
+  EXPECT_EQ(object["spec"]["storage"]["volumes"][0].size(), 1u);
+}
+
 TEST(CrdTest, ScalesBrokers) {
   EXPECT_EQ(ClusterCrd()["spec"]["versions"][0]["subresources"]["scale"]["specReplicasPath"],
             ".spec.brokers");
@@ -102,12 +118,11 @@ TEST(CrdTest, ScalesBrokers) {
 
 TEST(CrdTest, RefusesEveryOwnedConfigKey) {
   const Json crd = ClusterCrd();
-  const std::string rules =
-      Schema(crd)["properties"]["spec"]["properties"]["config"]["x-kubernetes-validations"].dump();
+  const Json& forbidden = Schema(crd)["properties"]["spec"]["properties"]["config"]["properties"];
   size_t keys = 0;
   for (const OwnedConfig& owned : OwnedBrokerConfig()) {
     for (const std::string_view key : owned.keys) {
-      EXPECT_THAT(rules, HasSubstr("'" + std::string(key) + "'"));
+      EXPECT_THAT(forbidden.value(std::string(key), Json()).dump(), HasSubstr(std::string(owned.instead)));
       EXPECT_EQ(FindOwnedBrokerConfig(key), &owned);
       ++keys;
     }

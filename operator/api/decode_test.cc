@@ -101,24 +101,25 @@ TEST(DecodeTest, TellsOfFormsWithTheirPaths) {
   EXPECT_THAT(
       ClusterFaults(R"({"brokers":"three","image":7,"paused":"yes","storage":[],
                                 "imagePullPolicy":"Sometimes","terminationGracePeriodSeconds":0})"),
-      ElementsAre("spec.brokers: must be an integer, not a text",
-                  "spec.image: must be a text, not an integer",
+      ElementsAre("spec.brokers: must be an integer, not a string",
+                  "spec.image: must be a string, not an integer",
                   "spec.imagePullPolicy: must be one of Always, IfNotPresent, Never, not \"Sometimes\"",
                   "spec.storage: must be an object, not a list",
                   "spec.terminationGracePeriodSeconds: must be at least 1, not 0",
-                  "spec.paused: must be true or false, not a text"));
+                  "spec.paused: must be true or false, not a string"));
   EXPECT_THAT(
       ClusterFaults(R"({"storage":{"volumes":[{"name":"A"},{"size":"big","name":"b"},{"name":"b"},{}, 7]}})"),
-      ElementsAre(HasSubstr("spec.storage.volumes[0].name: must be lower case letters"),
+      ElementsAre(HasSubstr("spec.storage.volumes[0].name: must consist of lower case letters"),
                   "spec.storage.volumes[1].size: must be a size such as 10Gi or 500M, not \"big\"",
                   "spec.storage.volumes[3].name: is required",
                   "spec.storage.volumes[4]: must be an object, not an integer",
-                  HasSubstr("spec.storage.volumes[2].name: is the same as of another item")));
+                  HasSubstr("spec.storage.volumes[2].name: is already used by another item")));
   EXPECT_THAT(ClusterFaults(R"({"storage":{"volumes":[]}})"),
               ElementsAre("spec.storage.volumes: must have at least 1 items"));
-  EXPECT_THAT(ClusterFaults(R"({"config":{"a":{},"b":"c"},"podMetadata":{"labels":{"x":1}}})"),
-              ElementsAre("spec.config[\"a\"]: must be a text, not an object",
-                          "spec.podMetadata.labels[\"x\"]: must be a text, not an integer"));
+  EXPECT_THAT(
+      ClusterFaults(R"({"config":{"a":{},"b":"c"},"podMetadata":{"labels":{"x":[]}}})"),
+      ElementsAre("spec.config[\"a\"]: must be a string, a number or a boolean, not an object",
+                  "spec.podMetadata.labels[\"x\"]: must be a string, a number or a boolean, not a list"));
   EXPECT_THAT(ClusterFaults(R"({"terminationGracePeriodSeconds":99999999999999999999})"),
               ElementsAre(HasSubstr("must be an integer, not a number")));
   EXPECT_THAT(ClusterFaults(R"({"terminationGracePeriodSeconds":18446744073709551615})"),
@@ -130,39 +131,40 @@ TEST(DecodeTest, TellsWhatMakesNoSense) {
               ElementsAre(HasSubstr("spec.brokers: must be at most 100")));
   EXPECT_THAT(
       ClusterFaults(R"({"config":{"log.dirs":"/x","node.id":1,"controller.quorum.election.timeout.ms":1}})"),
-      ElementsAre("spec.config[\"log.dirs\"]: can't be set here: use spec.storage.volumes",
-                  HasSubstr("spec.config[\"node.id\"]: can't be set here: the operator numbers")));
+      ElementsAre("spec.config[\"log.dirs\"]: must not be set. Use spec.storage.volumes instead.",
+                  HasSubstr("spec.config[\"node.id\"]: must not be set. The operator assigns")));
   EXPECT_THAT(ClusterFaults(R"({"listeners":[{"name":"a","type":"nodePort","port":9404},
                                      {"name":"controller","type":"nodePort","port":9404,"nodePort":1}]})"),
-              ElementsAre(HasSubstr("spec.listeners[0].port: can't be 9404"),
-                          HasSubstr("spec.listeners[1].name: can't be controller"),
-                          HasSubstr("spec.listeners[1].port: can't be 9404"),
-                          HasSubstr("spec.listeners: must have one of type internal")));
+              ElementsAre(HasSubstr("spec.listeners[0].port: must not be 9404"),
+                          HasSubstr("spec.listeners[1].name: must not be controller"),
+                          HasSubstr("spec.listeners[1].port: must not be 9404"),
+                          HasSubstr("spec.listeners: must include a listener of type internal")));
   EXPECT_THAT(ClusterFaults(R"({"listeners":[{"name":"a"},{"name":"a","port":2}]})"),
-              ElementsAre(HasSubstr("spec.listeners[1].name: is the same as of another listener")));
+              ElementsAre(HasSubstr("spec.listeners[1].name: is already used by another listener")));
   EXPECT_THAT(ClusterFaults(R"({"listeners":[{"name":"a"},{"name":"b","nodePort":4}]})"),
-              ElementsAre(HasSubstr("spec.listeners[1].nodePort: is for listeners of type nodePort"),
-                          HasSubstr("spec.listeners[1].port: is the same as of another listener")));
+              ElementsAre(HasSubstr("spec.listeners[1].nodePort: applies only to listeners of type nodePort"),
+                          HasSubstr("spec.listeners[1].port: is already used by another listener")));
   EXPECT_THAT(
       ClusterFaults(R"({"listeners":[{"name":"a","advertisedHost":"{pod}.{nope}"}]})"),
-      ElementsAre(HasSubstr("spec.listeners[0].advertisedHost: has {nope}, which isn't one of {id}")));
+      ElementsAre(HasSubstr(
+          "spec.listeners[0].advertisedHost: contains the unknown placeholder {nope}. Use one of {id}")));
   EXPECT_THAT(
       ClusterFaults(R"({"listeners":[{"name":"a","advertisedHost":"a,b","advertisedPort":"70000"}]})"),
       ElementsAre(HasSubstr("advertisedHost: must be a host name"),
                   HasSubstr("advertisedPort: must be a port")));
   EXPECT_THAT(
       ClusterFaults(R"({"listeners":[{"name":"a","advertisedHost":"{pod","advertisedPort":"{nodePort}"}]})"),
-      ElementsAre(HasSubstr("has {pod, which isn't"), HasSubstr("has {nodePort}, which listeners")));
+      ElementsAre(HasSubstr("unknown placeholder {pod."), HasSubstr("contains {nodePort}, but")));
   EXPECT_THAT(
       ClusterFaults(R"({"storage":{"volumes":[{"name":"a","size":"2Gi"}],"autoGrow":{"maxSize":"1Gi"}}})"),
-      ElementsAre(
-          "spec.storage.autoGrow.maxSize: is 1Gi, less than volume a has to begin with (2Gi): raise it"));
+      ElementsAre("spec.storage.autoGrow.maxSize: is 1Gi, which is less than the size of volume a (2Gi). "
+                  "Raise maxSize"));
   EXPECT_THAT(
       ClusterFaults(
           R"({"storage":{"volumes":[{"name":"a","autoGrow":{"maxSize":"1Gi"}}],"autoGrow":{"maxSize":"1Ti"}}})"),
-      ElementsAre(HasSubstr("spec.storage.volumes[0].autoGrow.maxSize: is 1Gi, less than volume a")));
+      ElementsAre(HasSubstr("spec.storage.volumes[0].autoGrow.maxSize: is 1Gi, which is less than")));
   EXPECT_THAT(ClusterFaults(R"({"podMetadata":{"labels":{"dohle.dev/cluster":"x"}}})"),
-              ElementsAre(HasSubstr("spec.podMetadata.labels: can't have dohle.dev/cluster")));
+              ElementsAre(HasSubstr("spec.podMetadata.labels: must not contain dohle.dev/cluster")));
   const Json long_name = {{"metadata", {{"name", std::string(41, 'a')}}}, {"spec", Json::object()}};
   EXPECT_THAT(Told(DecodeClusterSpec(long_name).faults),
               ElementsAre(HasSubstr("metadata.name: must be at most 40")));
@@ -172,9 +174,39 @@ TEST(DecodeTest, TellsUnknownFieldsIfAsked) {
   const char* spec = R"({"brokerz":1,"storage":{"volumes":[{"name":"a","Size":"1Gi"}]},"zzz":1})";
   EXPECT_THAT(ClusterFaults(spec), IsEmpty());
   EXPECT_THAT(ClusterFaults(spec, UnknownFields::kFaults),
-              ElementsAre("spec.storage.volumes[0].Size: is not a field: is size meant?",
-                          "spec.brokerz: is not a field: is brokers meant?",
-                          "spec.zzz: is not a field that there is"));
+              ElementsAre("spec.storage.volumes[0].Size: is not a known field. Did you mean size?",
+                          "spec.brokerz: is not a known field. Did you mean brokers?",
+                          "spec.zzz: is not a known field"));
+}
+
+TEST(DecodeTest, ReadsUnquotedYamlScalars) {
+  const auto decoded = DecodeClusterSpec(Json::parse(R"({"spec":{
+    "config":{"a":false,"b":0.1,"c":6.048e8,"d":9223372036854775808,"e":null,"f":9223372036854775806},
+    "roll":{"maxUnavailable":1},"listeners":[{"name":"a","advertisedPort":443}],
+    "balance":{"throttle":50000000},"storage":{"volumes":[{"name":"a","size":1e9}]},
+    "podMetadata":{"annotations":{"scrape":true}}}})"));
+  EXPECT_THAT(Told(decoded.faults), IsEmpty());
+  const ClusterSpec& spec = decoded.value;
+  EXPECT_THAT(spec.config, ElementsAre(Pair("a", "false"), Pair("b", "0.1"), Pair("c", "604800000"),
+                                       Pair("d", "9223372036854775807"), Pair("f", "9223372036854775806")));
+  EXPECT_EQ(spec.roll.max_unavailable, "1");
+  EXPECT_EQ(spec.listeners[0].advertised_port, "443");
+  EXPECT_EQ(spec.balance.throttle, "50000000");
+  EXPECT_EQ(spec.storage.volumes[0].size, "1000000000");
+  EXPECT_THAT(spec.pod_annotations, ElementsAre(Pair("scrape", "true")));
+}
+
+TEST(DecodeTest, OffMeansDisabled) {
+  for (const Json& value : {Json("Disabled"), Json("Off"), Json(false)}) {
+    Json object;
+    object["spec"]["balance"] = {{"mode", value}, {"throttle", value}};
+    const auto decoded = DecodeClusterSpec(object);
+    EXPECT_THAT(Told(decoded.faults), IsEmpty()) << value;
+    EXPECT_EQ(EncodeSpec(decoded.value)["balance"]["mode"], "Disabled");
+    EXPECT_EQ(decoded.value.balance.throttle, kNoThrottle);
+  }
+  EXPECT_EQ(
+      ClusterFaults(R"({"balance":{"mode":true,"throttle":true},"roll":{"maxUnavailable":0.5}})").size(), 3u);
 }
 
 TEST(DecodeTest, TellsOfTopics) {
@@ -183,7 +215,8 @@ TEST(DecodeTest, TellsOfTopics) {
   EXPECT_THAT(TopicFaults(R"({})"), ElementsAre(HasSubstr("spec: must have either cluster")));
   EXPECT_THAT(TopicFaults(R"({"cluster":"c","bootstrapServers":"a:1"})"),
               ElementsAre(HasSubstr("spec: must have either cluster")));
-  EXPECT_THAT(TopicFaults(R"({"cluster":"C"})"), ElementsAre(HasSubstr("spec.cluster: must be lower case")));
+  EXPECT_THAT(TopicFaults(R"({"cluster":"C"})"),
+              ElementsAre(HasSubstr("spec.cluster: must consist of lower case")));
   EXPECT_THAT(TopicFaults(R"({"bootstrapServers":"a"})"),
               ElementsAre(HasSubstr("spec.bootstrapServers: must be addresses as host:port")));
   EXPECT_THAT(TopicFaults(R"({"bootstrapServers":"a:1,b:65536"})"), ElementsAre(HasSubstr("has a port")));
@@ -272,7 +305,7 @@ TEST(DecodeTest, DedicatedControllersAreOddAndVoteAlone) {
               ElementsAre("spec.dedicatedControllers.replicas: must be at most 9, not 11",
                           HasSubstr("spec.dedicatedControllers.storage.size: must be a size")));
   EXPECT_THAT(ClusterFaults(R"({"controllers":3,"dedicatedControllers":{}})"),
-              ElementsAre(HasSubstr("spec.controllers: says how many brokers vote")));
+              ElementsAre(HasSubstr("spec.controllers: must not be set together with")));
 }
 
 TEST(DecodeTest, AutoscalingIsHeldToItsRulesAsInTheCrd) {

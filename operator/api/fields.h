@@ -1,8 +1,9 @@
-// The fields of Cluster and Topic, described once (cluster_fields.cc, topic_fields.cc) for all who walk them:
-// decoding and encoding (decode.h, encode.h), the CRD (crd.h), the reference (reference.h). Pure; any thread.
+// Describes the fields of Cluster and Topic once (cluster_fields.cc, topic_fields.cc) for all code that walks
+// them: decoding and encoding (decode.h, encode.h), the CRD (crd.h) and the reference (reference.h).
+// Everything here is pure and may be used on any thread.
 //
-// A description calls one method of the visitor for each field, in the order in which people read them, with
-// the value itself: a visitor reads it, sets it, or takes it for the default (of a struct as made).
+// A description calls one method of the visitor for each field, in the order of the documentation, and passes
+// the value itself. A visitor reads the value, sets it, or takes it as the field's default.
 #pragma once
 
 #include <cstdint>
@@ -19,33 +20,58 @@
 
 namespace dohle::api {
 
-// A rule in the Common Expression Language that the API server and operator/local hold, and what they say
-// when it is broken: a sentence that names the remedy. Rules with oldSelf are held on updates only.
+// A validation rule in the Common Expression Language, which the API server and operator/local enforce. The
+// message states what is wrong and how to correct it. Rules that use oldSelf apply only to updates.
 struct CelRule {
   std::string rule;
   std::string message;
 };
 
-// What a text must look like. The pattern is what the CRD carries, `matches` what decoding asks: the same, as
-// a test holds.
+// The format of a string. The CRD contains `pattern`, and decoding calls `matches`. A test checks that the
+// two agree.
 struct TextForm {
-  std::string_view pattern;  // RE2, anchored at both ends, no quotes
-  std::string_view sentence;
+  std::string_view pattern;   // An RE2 expression that is anchored at both ends and contains no quotes.
+  std::string_view sentence;  // Continues the field's name in an error message: "must be a size ...".
   bool (*matches)(std::string_view text) = nullptr;
+  // If this is positive, the field also accepts an unquoted integer from 1 to this value. Such a field cannot
+  // have CEL rules that expect a string.
+  int64_t max_integer = 0;
+  // A CEL rule that catches the common mistakes in a field that accepts integers. The API server checks such
+  // a field by `pattern`, because a regular expression over it exceeds the cost limit of CEL, and it cannot
+  // attach `sentence` to a pattern. It attaches the sentence to this rule instead.
+  std::string_view hint_rule = {};
 };
 
+// The value that turns a feature off. Fields with Field::accepts_off decode `Off` to this value.
+inline constexpr std::string_view kDisabled = "Disabled";
+
+// A key that a map must not contain, and the reason as a sentence.
+struct ForbiddenKey {
+  std::string_view key;
+  std::string reason;
+};
+
+// The description of one field. A maximum length or item count of 0 means that there is no limit.
 struct Field {
   std::string_view name;
-  std::string_view doc;  // Markdown; one sentence or a few
+  std::string_view doc;  // Complete sentences in Markdown.
   bool required = false;
-  std::optional<int64_t> minimum, maximum;     // of numbers
-  size_t min_length = 0, max_length = 0;       // of a text, in bytes; 0: no bound
-  const TextForm* form = nullptr;              // of a text
-  size_t min_items = 0, max_items = 0;         // of a list or a map; 0: no bound
-  std::string_view list_key;                   // the field that tells a list's items apart
-  bool integers_too = false;                   // a map's values may be written without quotes
-  bool raw_list = false;                       // Raw: a list of objects; else an object
-  std::span<const CelRule> rules, item_rules;  // of the value; of each item of a list
+  // If true, an omitted field keeps the value that is in effect. The CRD then has no default, and the value
+  // in the struct applies only to a new resource.
+  bool kept_if_omitted = false;
+  // If true, `Off` means kDisabled. That includes the boolean false, to which YAML turns an unquoted `Off`.
+  bool accepts_off = false;
+  std::optional<int64_t> minimum, maximum;  // The bounds of a number.
+  size_t min_length = 0, max_length = 0;    // The bounds of a string, in bytes.
+  const TextForm* form = nullptr;           // The format of a string.
+  size_t min_items = 0, max_items = 0;      // The bounds of a list or a map.
+  std::string_view list_key;                // The field that identifies the items of a list.
+  // If true, the values of a map may also be unquoted numbers and booleans. CEL cannot read a map of untyped
+  // values, so the CRD accepts only strings and integers if the map has `rules`.
+  bool scalars_too = false;
+  std::span<const ForbiddenKey> forbidden_keys;  // Applies only to a map of untyped values.
+  bool raw_list = false;                         // If true, a Raw field is a list of objects, not an object.
+  std::span<const CelRule> rules, item_rules;    // The rules for the value, and for each item of a list.
 };
 
 class FieldVisitor;

@@ -6,6 +6,8 @@
 namespace dohle::api {
 namespace {
 
+constexpr int64_t kMaxPlainSize = 999'999'999'999'999;  // IsSize accepts 15 digits.
+
 bool IsLower(char c) { return c >= 'a' && c <= 'z'; }
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 bool IsAlphanumeric(char c) { return IsLower(c) || IsDigit(c) || (c >= 'A' && c <= 'Z'); }
@@ -81,7 +83,9 @@ bool IsBootstrapServers(std::string_view text) {
   return true;
 }
 
-bool IsThrottle(std::string_view text) { return text == "Auto" || text == "Off" || IsSize(text); }
+bool IsThrottle(std::string_view text) {
+  return text == "Auto" || text == kDisabled || text == "Off" || IsSize(text);
+}
 
 bool IsTopicName(std::string_view text) {
   return !text.empty() && std::all_of(text.begin(), text.end(), [](char c) {
@@ -93,18 +97,22 @@ bool IsTopicName(std::string_view text) {
 
 const TextForm kNameForm = {
     "^[a-z]([-a-z0-9]*[a-z0-9])?$",
-    "must be lower case letters, digits and dashes, begin with a letter and not end with a dash", IsName};
-const TextForm kListenerNameForm = {
-    "^[a-z][a-z0-9]*$", "must be lower case letters and digits, and begin with a letter", IsListenerName};
+    "must consist of lower case letters, digits and dashes, begin with a letter and not end with a dash",
+    IsName};
+const TextForm kListenerNameForm = {"^[a-z][a-z0-9]*$",
+                                    "must consist of lower case letters and digits, and begin with a letter",
+                                    IsListenerName};
 const TextForm kSizeForm = {"^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$",
-                            "must be a size such as 10Gi or 500M", IsSize};
-const TextForm kThrottleForm = {"^(Auto|Off|[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?)$",
-                                "must be a size such as 50M, of bytes a second, Auto or Off", IsThrottle};
+                            "must be a size such as 10Gi or 500M", IsSize, kMaxPlainSize,
+                            "type(self) == type(0) || isQuantity(self)"};
+const TextForm kThrottleForm = {"^(Auto|Disabled|Off|[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?)$",
+                                "must be Auto, Disabled or a rate in bytes per second such as 50M",
+                                IsThrottle, kMaxPlainSize};
 const TextForm kShareForm = {"^[1-9][0-9]{0,2}%?$", "must be a number such as 2 or a percentage such as 33%",
-                             IsShare};
-const TextForm kAdvertisedPortForm = {"^([0-9]|[{]id[}]|[{]nodePort[}])+$",
-                                      "must be a port number; {id} and {nodePort} in it are replaced",
-                                      IsAdvertisedPort};
+                             IsShare, 999};
+const TextForm kAdvertisedPortForm = {
+    "^([0-9]|[{]id[}]|[{]nodePort[}])+$",
+    "must be a port number, which may contain the placeholders {id} and {nodePort}", IsAdvertisedPort, 65535};
 const TextForm kBootstrapServersForm = {
     R"re(^([-._a-zA-Z0-9]+|\[[0-9a-fA-F:.]+\]):[0-9]{1,5}(,([-._a-zA-Z0-9]+|\[[0-9a-fA-F:.]+\]):[0-9]{1,5})*$)re",
     "must be addresses as host:port,host:port", IsBootstrapServers};

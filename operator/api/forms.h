@@ -1,15 +1,15 @@
-// What the texts in Cluster and Topic must look like. Pure; any thread.
+// The formats of the string fields of Cluster and Topic. They are constant and may be used on any thread.
 #pragma once
 
 #include "operator/api/fields.h"
 
 namespace dohle::api {
 
-extern const TextForm kNameForm;          // the first label of a DNS name, beginning with a letter (RFC 1035)
-extern const TextForm kListenerNameForm;  // the same without dashes
-extern const TextForm kSizeForm;          // a Kubernetes quantity of bytes that is more than nothing
-extern const TextForm kThrottleForm;      // a size, Auto or Off
-extern const TextForm kShareForm;         // "3", or "33%"
+extern const TextForm kNameForm;          // A DNS label that begins with a letter (RFC 1035).
+extern const TextForm kListenerNameForm;  // A DNS label without dashes.
+extern const TextForm kSizeForm;          // A positive Kubernetes quantity of bytes.
+extern const TextForm kThrottleForm;      // A size, "Auto" or "Disabled".
+extern const TextForm kShareForm;         // A number such as "3", or a percentage such as "33%".
 extern const TextForm kAdvertisedPortForm;
 extern const TextForm kBootstrapServersForm;
 extern const TextForm kTopicNameForm;  // Kafka's Topic.validate; its length is a matter of its own

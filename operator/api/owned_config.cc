@@ -22,12 +22,12 @@ constexpr std::array<std::string_view, 1> kRack = {"broker.rack"};
 constexpr std::array<std::string_view, 2> kMetrics = {"metrics.port", "metrics.host"};
 
 constexpr std::array<OwnedConfig, 6> kOwned = {{
-    {kIdentity, "the operator numbers the brokers and gives them their roles"},
-    {kQuorum, "the operator puts the quorum together"},
-    {kListeners, "use spec.listeners"},
-    {kStorage, "use spec.storage.volumes"},
-    {kRack, "use spec.rack.topologyKey"},
-    {kMetrics, "metrics and probes are served on port 9404 of every broker"},
+    {kIdentity, "The operator assigns the ids and roles of the brokers."},
+    {kQuorum, "The operator manages the metadata quorum."},
+    {kListeners, "Use spec.listeners instead."},
+    {kStorage, "Use spec.storage.volumes instead."},
+    {kRack, "Use spec.rack.topologyKey instead."},
+    {kMetrics, "Every broker serves its metrics and probes on port 9404."},
 }};
 
 }  // namespace

@@ -9,7 +9,7 @@ namespace dohle::api {
 
 struct OwnedConfig {
   std::span<const std::string_view> keys;
-  std::string_view instead;  // how the user gets what the keys are for, as the end of a sentence
+  std::string_view instead;  // A sentence that tells the user what to use instead of these keys.
 };
 
 std::span<const OwnedConfig> OwnedBrokerConfig();

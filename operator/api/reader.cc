@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/api/config_value.h"
 #include "operator/api/nearest_name.h"
 #include "operator/api/time_text.h"
 
@@ -29,7 +30,7 @@ std::string_view KindOf(const Json& value) {
     case Json::value_t::array:
       return "a list";
     case Json::value_t::string:
-      return "a text";
+      return "a string";
     case Json::value_t::boolean:
       return "a boolean";
     case Json::value_t::number_integer:
@@ -54,16 +55,23 @@ bool DepthAtMost(const Json& value, int depth) {
                      [&](const Json& item) { return DepthAtMost(item, depth - 1); });
 }
 
-// As Kafka's tools would print it, so that 3, "3" and true, "true" mean the same.
+// Converts a string, number or boolean to a string, so that 3 and "3" mean the same. Returns false for any
+// other value.
 bool ScalarText(const Json& value, std::string& text) {
   if (value.is_string()) {
     text = value.get_ref<const std::string&>();
-  } else if (value.is_boolean() || value.is_number()) {
+  } else if (value.is_boolean() || (value.is_number_integer() && value.get<double>() < 0x1p63)) {
     text = value.dump();
+  } else if (value.is_number()) {
+    text = FormatConfigNumber(value.get<double>());
   } else {
     return false;
   }
   return true;
+}
+
+bool IsOff(const Field& field, const Json& value) {
+  return field.accepts_off && (value == Json(false) || value == Json("Off"));
 }
 
 bool ToInt64(const Json& value, int64_t& out) {
@@ -139,8 +147,15 @@ void Reader::Number(const Field& field, double& value) {
 void Reader::Text(const Field& field, std::string& value, bool& present) {
   const Json* json = Take(field);
   if (json == nullptr) return;
-  if (!json->is_string()) return TellType(field, "a text", *json);
-  const auto& text = json->get_ref<const std::string&>();
+  const bool accepts_integers = field.form != nullptr && field.form->max_integer > 0;
+  std::string text;
+  if (IsOff(field, *json)) {
+    text = kDisabled;
+  } else if (json->is_string() || (accepts_integers && json->is_number())) {
+    ScalarText(*json, text);
+  } else {
+    return TellType(field, accepts_integers ? "a string or an integer" : "a string", *json);
+  }
   if (text.size() < field.min_length) return Tell(field, "must not be empty");
   if (field.max_length != 0 && text.size() > field.max_length) {
     return Tell(field, fmt::format("must have at most {} characters, not {}", field.max_length, text.size()));
@@ -148,7 +163,7 @@ void Reader::Text(const Field& field, std::string& value, bool& present) {
   if (field.form != nullptr && !field.form->matches(text)) {
     return Tell(field, fmt::format("{}, not \"{}\"", field.form->sentence, Shown(text)));
   }
-  value = text;
+  value = std::move(text);
   present = true;
 }
 
@@ -164,8 +179,9 @@ void Reader::Time(const Field& field, int64_t& ms) {
 void Reader::Choice(const Field& field, std::span<const std::string_view> names, size_t& index) {
   const Json* json = Take(field);
   if (json == nullptr) return;
-  if (!json->is_string()) return TellType(field, "a text", *json);
-  const auto& text = json->get_ref<const std::string&>();
+  const bool off = IsOff(field, *json);
+  if (!off && !json->is_string()) return TellType(field, "a string", *json);
+  const std::string_view text = off ? kDisabled : std::string_view(json->get_ref<const std::string&>());
   const auto found = std::find(names.begin(), names.end(), text);
   if (found == names.end()) {
     return Tell(field, fmt::format("must be one of {}, not \"{}\"", fmt::join(names, ", "), Shown(text)));
@@ -193,14 +209,18 @@ void Reader::Pairs(const Field& field, StringPairs& value) {
   if (!WithinItems(field, json->size(), "keys")) return;
   StringPairs pairs;
   for (const auto& [key, item] : json->items()) {
+    // The API server drops a null from a map of strings, but it stores a null in a map of untyped values.
+    if (item.is_null()) continue;
     std::string text;
     const std::string path = PathOf(fmt::format("{}[\"{}\"]", field.name, Shown(key)));
-    const bool read = field.integers_too ? ScalarText(item, text) : item.is_string();
+    const bool read = field.scalars_too ? ScalarText(item, text) : item.is_string();
     if (!read) {
-      TellAt(path, fmt::format("must be a text, not {}", KindOf(item)));
+      TellAt(path,
+             fmt::format("must be {}, not {}",
+                         field.scalars_too ? "a string, a number or a boolean" : "a string", KindOf(item)));
       continue;
     }
-    if (!field.integers_too) text = item.get_ref<const std::string&>();
+    if (!field.scalars_too) text = item.get_ref<const std::string&>();
     if (text.size() > kMaxPairBytes) {
       TellAt(path, fmt::format("must have at most {} characters, not {}", kMaxPairBytes, text.size()));
       continue;
@@ -243,7 +263,7 @@ void Reader::CheckKeys(const Field& field, const Json& items) {
     if (key == items[i].end() || key->is_structured()) continue;
     if (std::find(seen.begin(), seen.end(), *key) != seen.end()) {
       TellAt(PathOf(fmt::format("{}[{}].{}", field.name, i, field.list_key)),
-             "is the same as of another item: each needs one of its own");
+             "is already used by another item, but must be unique");
     }
     seen.push_back(*key);
   }
@@ -274,8 +294,9 @@ void Reader::TellUnknownFields() {
   for (const auto& [key, value] : object_.items()) {
     if (std::find(visited_.begin(), visited_.end(), key) != visited_.end()) continue;
     const std::string_view nearest = NearestName(key, visited_);
-    TellAt(PathOf(Shown(key)), nearest.empty() ? "is not a field that there is"
-                                               : fmt::format("is not a field: is {} meant?", nearest));
+    TellAt(PathOf(Shown(key)), nearest.empty()
+                                   ? "is not a known field"
+                                   : fmt::format("is not a known field. Did you mean {}?", nearest));
   }
 }
 

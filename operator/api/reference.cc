@@ -29,13 +29,20 @@ class ReferenceWriter : public FieldVisitor {
     Row(field, Bounds(field), present ? fmt::format("{}", value) : "");
   }
   void Number(const Field& field, double&) override { Row(field, "number", ""); }
-  void Text(const Field& field, std::string& value, bool&) override { Row(field, "text", value); }
+  void Text(const Field& field, std::string& value, bool&) override {
+    Row(field, field.form != nullptr && field.form->max_integer > 0 ? "string or integer" : "string", value);
+  }
   void Time(const Field& field, int64_t&) override { Row(field, "time", ""); }
   void Choice(const Field& field, std::span<const std::string_view> names, size_t& index) override {
     Row(field, fmt::format("`{}`", fmt::join(names, "`, `")),
         index < names.size() ? std::string(names[index]) : "");
   }
-  void Pairs(const Field& field, StringPairs&) override { Row(field, "map of texts", ""); }
+  void Pairs(const Field& field, StringPairs&) override {
+    const std::string_view values =
+        field.rules.empty() ? "map of strings, numbers and booleans" : "map of strings and integers";
+    Row(field, field.scalars_too ? values : "map of strings", "");
+    for (const ForbiddenKey& key : field.forbidden_keys) out_.refusals.push_back(key.reason);
+  }
   void Raw(const Field& field, RawJson& value) override {
     Row(field, field.raw_list ? "list of objects" : "object", value);
   }
@@ -66,12 +73,11 @@ class ReferenceWriter : public FieldVisitor {
   void Row(const Field& field, std::string_view type, std::string value) {
     std::string doc(field.doc);
     if (field.form != nullptr) doc += fmt::format(" It {}.", field.form->sentence);
-    const bool shown = with_defaults_ && !field.required && !value.empty();
+    std::string if_omitted = with_defaults_ && !value.empty() ? "`" + value + "`" : "";
+    if (field.kept_if_omitted)
+      if_omitted = if_omitted.empty() ? "unchanged" : "unchanged; " + if_omitted + " if new";
     out_.rows += fmt::format("| `{}{}` | {} | {} | {} |\n", prefix_, field.name, type,
-                             field.required ? "required"
-                             : shown        ? "`" + value + "`"
-                                            : "",
-                             doc);
+                             field.required ? "required" : if_omitted, doc);
     Refuse(field.rules);
   }
   void Nested(const Field& field, std::string_view suffix, absl::FunctionRef<void(FieldVisitor&)> describe) {
@@ -101,10 +107,11 @@ std::string Section(std::string_view intro, std::span<const CelRule> rules) {
   Describe(status_writer, status);
   for (const CelRule& rule : rules) reference.refusals.push_back(rule.message);
 
-  constexpr std::string_view kHead = "| field | type | default | |\n|---|---|---|---|\n";
-  constexpr std::string_view kStatusHead = "| field | type | | |\n|---|---|---|---|\n";
-  std::string text = fmt::format("{}\n\n{}{}\nWhat the API server answers when something can't be:\n\n",
-                                 intro, kHead, reference.rows);
+  constexpr std::string_view kHead = "| field | type | if omitted | description |\n|---|---|---|---|\n";
+  constexpr std::string_view kStatusHead = "| field | type | | description |\n|---|---|---|---|\n";
+  std::string text =
+      fmt::format("{}\n\n{}{}\nThe API server rejects an invalid resource with one of these messages:\n\n",
+                  intro, kHead, reference.rows);
   for (const std::string& refusal : reference.refusals) text += fmt::format("- {}\n", refusal);
   return text + fmt::format("\n{}{}\n", kStatusHead, answer.rows);
 }
@@ -114,9 +121,9 @@ std::string Section(std::string_view intro, std::span<const CelRule> rules) {
 std::string CrdReference() {
   std::string text =
       "# Cluster and Topic: every field\n\n"
-      "Written by `dohle-crd` from operator/api; don't edit. The definitions are manifests/crds/*.yaml, "
-      "group\n"
-      "`dohle.dev`, version `v1alpha1`. `kubectl explain cluster.spec --recursive` tells the same.\n\n";
+      "`dohle-crd` generates this file from operator/api, so do not edit it. The definitions are in\n"
+      "manifests/crds/*.yaml, with the group `dohle.dev` and the version `v1alpha1`.\n"
+      "`kubectl explain cluster.spec` shows the same descriptions.\n\n";
   text += Section<ClusterSpec, ClusterStatus>(
       "## Cluster\n\nShort name `dohle`. It has the subresources `status` and `scale`.", ClusterRules());
   text += Section<TopicSpec, TopicStatus>("## Topic\n\nShort name `dt`. It has the subresource `status`.",

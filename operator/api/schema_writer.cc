@@ -14,6 +14,7 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr char kPreserve[] = "x-kubernetes-preserve-unknown-fields";
+constexpr char kIntOrString[] = "x-kubernetes-int-or-string";
 
 // As a literal of CEL in single quotes; patterns hold no quotes.
 std::string Literal(std::string_view text) {
@@ -34,6 +35,39 @@ bool HasDefault(const Json& schema) {
   return false;
 }
 
+// Returns the schema of a string field that also accepts integers and, if the field says so, `false`. Each
+// keyword applies only to values of its own type.
+Json StringOrInteger(const Field& field) {
+  Json property = {{"pattern", field.form->pattern}, {"minimum", 1}, {"maximum", field.form->max_integer}};
+  if (field.accepts_off) {
+    property[kPreserve] = true;
+    property["not"]["enum"] = Json::array({true});
+  } else {
+    property[kIntOrString] = true;
+  }
+  return property;
+}
+
+// Returns the schema of a map whose values have any type. CEL cannot read such a map, so each forbidden key
+// is declared as a property with a rule that always fails.
+Json UntypedMap(const Field& field) {
+  Json property = {{"type", "object"}, {kPreserve, true}};
+  for (const ForbiddenKey& forbidden : field.forbidden_keys) {
+    Json& key = property["properties"][std::string(forbidden.key)];
+    key = {{kIntOrString, true}, {"description", "This key must not be set."}};
+    const CelRule rule = {"false", forbidden.reason};
+    AddRules({&rule, 1}, key);
+  }
+  return property;
+}
+
+// Returns the CEL rule that checks or explains `form`. Its expression is empty if the form has no rule.
+CelRule RuleOf(const TextForm& form) {
+  return {form.max_integer > 0 ? std::string(form.hint_rule)
+                               : fmt::format("self.matches({})", Literal(form.pattern)),
+          std::string(form.sentence)};
+}
+
 }  // namespace
 
 void AddRules(std::span<const CelRule> rules, Json& schema) {
@@ -46,12 +80,12 @@ void SchemaWriter::Add(const Field& field, Json property, const Json* default_va
   property["description"] = field.doc;
   if (of_ == SchemaOf::kSpec) {
     if (field.form != nullptr) {
-      const CelRule rule = {fmt::format("self.matches({})", Literal(field.form->pattern)),
-                            std::string(field.form->sentence)};
-      AddRules({&rule, 1}, property);
+      const CelRule rule = RuleOf(*field.form);
+      if (!rule.rule.empty()) AddRules({&rule, 1}, property);
     }
     AddRules(field.rules, property);
-    if (default_value != nullptr && !field.required) property["default"] = *default_value;
+    if (default_value != nullptr && !field.required && !field.kept_if_omitted)
+      property["default"] = *default_value;
   }
   if (field.required) schema_["required"].push_back(field.name);
   schema_["properties"][std::string(field.name)] = std::move(property);
@@ -79,6 +113,7 @@ void SchemaWriter::Number(const Field& field, double&) { Add(field, {{"type", "n
 void SchemaWriter::Text(const Field& field, std::string& value, bool& present) {
   Json property = {{"type", "string"}};
   if (of_ == SchemaOf::kSpec) {
+    if (field.form != nullptr && field.form->max_integer > 0) property = StringOrInteger(field);
     if (field.min_length != 0) property["minLength"] = field.min_length;
     if (field.max_length != 0) property["maxLength"] = field.max_length;
   }
@@ -92,15 +127,20 @@ void SchemaWriter::Time(const Field& field, int64_t&) {
 
 void SchemaWriter::Choice(const Field& field, std::span<const std::string_view> names, size_t& index) {
   Json property = {{"type", "string"}};
-  if (of_ == SchemaOf::kSpec) property["enum"] = names;
+  if (field.accepts_off) property = {{kPreserve, true}};
+  if (of_ == SchemaOf::kSpec) {
+    property["enum"] = names;
+    if (field.accepts_off) property["enum"].insert(property["enum"].end(), {Json("Off"), Json(false)});
+  }
   const bool present = index < names.size();
   const Json default_value = present ? Json(names[index]) : Json();
   Add(field, std::move(property), present ? &default_value : nullptr);
 }
 
 void SchemaWriter::Pairs(const Field& field, StringPairs&) {
-  Json values = field.integers_too ? Json{{"x-kubernetes-int-or-string", true}} : Json{{"type", "string"}};
+  Json values = field.scalars_too ? Json{{kIntOrString, true}} : Json{{"type", "string"}};
   Json property = {{"type", "object"}, {"additionalProperties", std::move(values)}};
+  if (field.scalars_too && field.rules.empty()) property = UntypedMap(field);
   if (field.max_items != 0) property["maxProperties"] = field.max_items;
   Add(field, std::move(property), nullptr);
 }

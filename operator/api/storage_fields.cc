@@ -11,22 +11,25 @@ namespace {
 std::span<const CelRule> VolumesRules() {
   static const CelRule kRules[] = {
       {"oldSelf.all(o, self.exists(v, v.name == o.name))",
-       "a volume can't be removed or renamed, as it holds data: put it back; new volumes may be added"}};
+       "A volume cannot be removed or renamed, because it holds data. Add it to the list again."}};
   return kRules;
 }
 
 void DescribeAutoGrow(FieldVisitor& v, AutoGrow& grow) {
   v.PlainText({.name = "maxSize",
-               .doc = "How large a volume gets at most, as a Kubernetes quantity.",
+               .doc = "The largest size to which a volume grows, as a Kubernetes quantity. A volume that has "
+                      "already grown beyond this size is replaced by a smaller one.",
                .required = true,
                .max_length = 32,
                .form = &kSizeForm},
               grow.max_size);
-  v.Integer32(
-      {.name = "whenUsedPercent", .doc = "How full a volume is when it grows.", .minimum = 1, .maximum = 99},
-      grow.when_used_percent);
+  v.Integer32({.name = "whenUsedPercent",
+               .doc = "A volume grows when more than this percentage of it is used.",
+               .minimum = 1,
+               .maximum = 99},
+              grow.when_used_percent);
   v.Integer32({.name = "stepPercent",
-               .doc = "By how much of its size it grows at least.",
+               .doc = "The smallest step by which a volume grows, in percent of its size.",
                .minimum = 1,
                .maximum = 1000},
               grow.step_percent);
@@ -34,27 +37,32 @@ void DescribeAutoGrow(FieldVisitor& v, AutoGrow& grow) {
 
 void DescribeVolume(FieldVisitor& v, StorageVolume& volume) {
   v.PlainText({.name = "name",
-               .doc = "The claim of broker N is called `NAME-CLUSTER-N`. A volume can't be removed.",
+               .doc = "The name of the volume. The claim of broker N is called `NAME-CLUSTER-N`.",
                .required = true,
                .max_length = 20,
                .form = &kNameForm},
               volume.name);
   v.PlainText(
       {.name = "size",
-       .doc = "How much the volume holds, as a Kubernetes quantity. When it gets more, volumes grow while "
-              "they are used, if their class allows that. When it gets less, brokers are emptied and get a "
-              "new volume each, one after the other.",
+       .doc = "The size of the volume, as a Kubernetes quantity. When you raise it, the volumes grow while "
+              "they are in use, if their StorageClass allows that. When you lower it, the operator drains "
+              "one broker at a time and replaces its volume. If omitted, the volume keeps its size.",
+       .kept_if_omitted = true,
        .max_length = 32,
        .form = &kSizeForm},
       volume.size);
-  v.OptionalText(
-      {.name = "storageClassName",
-       .doc = "The StorageClass; the cluster's default one if not set. When it changes, brokers are "
-              "emptied and get a new volume each, one after the other.",
-       .min_length = 1,
-       .max_length = 253},
-      volume.storage_class_name);
-  v.OptionalObject({.name = "autoGrow", .doc = "The same as `storage.autoGrow`, for this volume."},
+  v.OptionalText({.name = "storageClassName",
+                  .doc = "The StorageClass of the volume. When you change it, the operator drains one broker "
+                         "at a time and replaces its volume. If omitted, the volume keeps its class, and a "
+                         "new volume uses the default class of the Kubernetes cluster.",
+                  .kept_if_omitted = true,
+                  .min_length = 1,
+                  .max_length = 253},
+                 volume.storage_class_name);
+  v.OptionalObject({.name = "autoGrow",
+                    .doc = "Overrides `storage.autoGrow` for this volume. If omitted, `storage.autoGrow` "
+                           "applies, unless its `maxSize` is lower than that of the removed override. In "
+                           "that case the override stays in effect."},
                    volume.auto_grow, DescribeAutoGrow);
 }
 
@@ -62,7 +70,10 @@ void DescribeVolume(FieldVisitor& v, StorageVolume& volume) {
 
 void DescribeStorage(FieldVisitor& v, Storage& storage) {
   v.ListOf({.name = "volumes",
-            .doc = "The volumes of each broker. Kafka's log directories are spread over them (`log.dirs`).",
+            .doc = "The volumes of each broker. Each volume holds one of Kafka's log directories "
+                   "(`log.dirs`). You can add volumes, but you cannot remove or rename them. If omitted, the "
+                   "brokers keep their volumes.",
+            .kept_if_omitted = true,
             .min_items = 1,
             .max_items = 16,
             .list_key = "name",
@@ -70,19 +81,20 @@ void DescribeStorage(FieldVisitor& v, Storage& storage) {
            storage.volumes, DescribeVolume);
   v.OptionalObject(
       {.name = "autoGrow",
-       .doc = "Lets the operator grow volumes that get full, each by itself; `size` is what they have at "
-              "least. What was grown stays so when this is removed."},
+       .doc =
+           "Lets the operator grow each volume that is getting full. `size` is then the minimum size. If "
+           "omitted, volumes do not grow automatically, and those that have already grown keep their size."},
       storage.auto_grow, DescribeAutoGrow);
-  v.EnumChoice(
-      {.name = "deletionPolicy",
-       .doc = "What becomes of the claims when the Cluster is deleted: `Retain` keeps them, so that a "
-              "Cluster of the same name takes them up again; `Delete` deletes them with all data."},
-      DeletionPolicyNames(), storage.deletion_policy);
-  v.EnumChoice(
-      {.name = "scaleDownPolicy",
-       .doc = "What becomes of the claims of a broker that is taken away: `Retain` keeps them, and a broker "
-              "that gets its id takes them up again; `Delete` deletes them, empty as they are by then."},
-      DeletionPolicyNames(), storage.scale_down_policy);
+  v.EnumChoice({.name = "deletionPolicy",
+                .doc = "Selects what happens to the claims when the Cluster is deleted. `Retain` keeps them, "
+                       "and a new Cluster with the same name reuses them. `Delete` deletes them with all "
+                       "data. If omitted, the policy is `Retain`, even if it was `Delete` before."},
+               DeletionPolicyNames(), storage.deletion_policy);
+  v.EnumChoice({.name = "scaleDownPolicy",
+                .doc = "Selects what happens to the claims of a broker that was drained and removed. "
+                       "`Retain` keeps them, and a later broker with the same id reuses them. `Delete` "
+                       "deletes them. If omitted, the policy is `Retain`, even if it was `Delete` before."},
+               DeletionPolicyNames(), storage.scale_down_policy);
 }
 
 }  // namespace dohle::api

@@ -135,7 +135,7 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
                   "In that case the topic keeps its value, and `status.keptConfig` lists it. To shorten "
                   "retention, set the property explicitly.",
            .max_items = 128,
-           .integers_too = true},
+           .scalars_too = true},
           s.config);
   v.OptionalEnumChoice(
       {.name = "deletionPolicy",

@@ -55,20 +55,23 @@ bool IsHostCharacter(char c) {
 void ValidateListener(const std::string& path, const Listener& listener, Faults& faults) {
   if (listener.name == "controller" || listener.name == "metrics") {
     faults.Tell(path + ".name",
-                "can't be controller or metrics, which every broker serves besides: choose another one");
+                "must not be controller or metrics, because these names are reserved. Choose another name");
   }
   if (listener.port == kMetricsPort || listener.port == kControllerPort) {
-    faults.Tell(path + ".port",
-                fmt::format("can't be {} (metrics) or {} (the controller): choose another one", kMetricsPort,
-                            kControllerPort));
+    faults.Tell(
+        path + ".port",
+        fmt::format(
+            "must not be {} or {}, which are reserved for metrics and the controller. Choose another port",
+            kMetricsPort, kControllerPort));
   }
   if (listener.node_port && listener.type != ListenerType::kNodePort) {
-    faults.Tell(path + ".nodePort", "is for listeners of type nodePort: remove it or set type to nodePort");
+    faults.Tell(path + ".nodePort",
+                "applies only to listeners of type nodePort. Remove it, or set type to nodePort");
   }
   if (const auto& host = listener.advertised_host) {
     if (const std::string_view unknown = UnknownPlaceholder(*host); !unknown.empty()) {
-      faults.Tell(path + ".advertisedHost", fmt::format("has {}, which isn't one of {}", unknown,
-                                                        fmt::join(kAdvertisedPlaceholders, ", ")));
+      faults.Tell(path + ".advertisedHost", fmt::format("contains the unknown placeholder {}. Use one of {}",
+                                                        unknown, fmt::join(kAdvertisedPlaceholders, ", ")));
     } else if (!std::all_of(host->begin(), host->end(), IsHostCharacter)) {
       faults.Tell(path + ".advertisedHost", "must be a host name or an address");
     }
@@ -81,7 +84,8 @@ void ValidateListener(const std::string& path, const Listener& listener, Faults&
       faults.Tell(path + ".advertisedPort", "must be a port from 1 to 65535");
     }
     if (port->find("{nodePort}") != std::string::npos && listener.type == ListenerType::kInternal) {
-      faults.Tell(path + ".advertisedPort", "has {nodePort}, which listeners of type internal don't have");
+      faults.Tell(path + ".advertisedPort",
+                  "contains {nodePort}, but a listener of type internal has no node port");
     }
   }
 }
@@ -92,10 +96,10 @@ void ValidateListeners(const std::vector<Listener>& listeners, Faults& faults) {
     ValidateListener(path, listeners[i], faults);
     for (size_t j = 0; j < i; ++j) {
       if (listeners[j].name == listeners[i].name) {
-        faults.Tell(path + ".name", "is the same as of another listener: each needs one of its own");
+        faults.Tell(path + ".name", "is already used by another listener, but must be unique");
       }
       if (listeners[j].port == listeners[i].port) {
-        faults.Tell(path + ".port", "is the same as of another listener: each needs one of its own");
+        faults.Tell(path + ".port", "is already used by another listener, but must be unique");
       }
     }
   }
@@ -103,15 +107,18 @@ void ValidateListeners(const std::vector<Listener>& listeners, Faults& faults) {
                    [](const Listener& listener) { return listener.type == ListenerType::kInternal; })) {
     faults.Tell(
         "spec.listeners",
-        "must have one of type internal, through which the brokers and the operator reach each other: "
-        "add one");
+        "must include a listener of type internal, because the brokers and the operator connect through it");
   }
 }
 
 void ValidateLabels(const std::string& path, const StringPairs& labels, Faults& faults) {
   for (const auto& [key, value] : labels) {
     if (key.starts_with("dohle.dev/") || key.starts_with("app.kubernetes.io/")) {
-      faults.Tell(path, fmt::format("can't have {}, which is the operator's: choose another prefix", key));
+      faults.Tell(
+          path,
+          fmt::format(
+              "must not contain {}, because its prefix is reserved for the operator. Choose another prefix",
+              key));
     }
   }
 }
@@ -140,13 +147,15 @@ void ValidateAutoscaling(const TopicSpec& spec, Faults& faults) {
 }
 
 void ValidateControllers(const ClusterSpec& spec, Faults& faults) {
-  constexpr const char* kOdd = "must be odd: an even number survives no more than one less";
+  constexpr const char* kOdd =
+      "must be odd, because an additional voter that makes the number even tolerates no additional failure";
   if (spec.controllers && *spec.controllers % 2 == 0) faults.Tell("spec.controllers", kOdd);
   if (!spec.dedicated_controllers) return;
   if (spec.dedicated_controllers->replicas % 2 == 0) faults.Tell("spec.dedicatedControllers.replicas", kOdd);
   if (spec.controllers) {
     faults.Tell("spec.controllers",
-                "says how many brokers vote, and none does beside dedicatedControllers: remove one of them");
+                "must not be set together with dedicatedControllers, because no broker votes in a cluster "
+                "with dedicated controllers. Remove one of the two fields");
   }
 }
 
@@ -173,8 +182,8 @@ void ValidateStorage(const Storage& storage, Faults& faults) {
     if (!size || !most || *size <= *most) continue;
     faults.Tell(volume.auto_grow ? fmt::format("spec.storage.volumes[{}].autoGrow.maxSize", i)
                                  : std::string("spec.storage.autoGrow.maxSize"),
-                fmt::format("is {}, less than volume {} has to begin with ({}): raise it", grow->max_size,
-                            volume.name, volume.size));
+                fmt::format("is {}, which is less than the size of volume {} ({}). Raise maxSize",
+                            grow->max_size, volume.name, volume.size));
   }
 }
 
@@ -183,18 +192,17 @@ void ValidateStorage(const Storage& storage, Faults& faults) {
 void Validate(std::string_view name, const ClusterSpec& spec, std::vector<Fault>& found) {
   Faults faults(found);
   if (!name.empty() && (name.size() > kMaxClusterNameBytes || !kNameForm.matches(name))) {
-    faults.Tell(
-        "metadata.name",
-        fmt::format("must be at most {} lower case letters, digits and dashes and begin with a letter, "
-                    "as Services are named after it: choose another name",
-                    kMaxClusterNameBytes));
+    faults.Tell("metadata.name",
+                fmt::format("must be at most {} lower case letters, digits and dashes and begin with a "
+                            "letter, because Services are named after it. Choose another name",
+                            kMaxClusterNameBytes));
   }
   ValidateControllers(spec, faults);
   ValidateListeners(spec.listeners, faults);
   for (const auto& [key, value] : spec.config) {
     if (const OwnedConfig* owned = FindOwnedBrokerConfig(key)) {
       faults.Tell(fmt::format("spec.config[\"{}\"]", key),
-                  fmt::format("can't be set here: {}", owned->instead));
+                  fmt::format("must not be set. {}", owned->instead));
     }
   }
   if (spec.autoscaling) ValidateAutoscaling(*spec.autoscaling, faults);

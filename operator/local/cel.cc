@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "operator/api/quantity.h"
 #include "operator/local/cel_node.h"
 
 namespace dohle::local {
@@ -259,6 +260,8 @@ class Evaluation {
   }
 
   static StatusOr<Value> CallOfOne(const std::string& name, const Json& value) {
+    // Types are only compared with each other, so their names can stand for them.
+    if (name == "type") return Own(IsInteger(value) ? "int" : value.type_name());
     if (name == "size") {
       if (value.is_string()) return Own(CountCharacters(value.get_ref<const std::string&>()));
       if (value.is_array() || value.is_object()) return Own(value.size());
@@ -281,6 +284,7 @@ class Evaluation {
       if (value.is_string()) return Fault("cannot convert to double");
     } else if (value.is_string()) {
       const auto& text = value.get_ref<const std::string&>();
+      if (name == "isQuantity") return Own(api::ParseQuantity(text).has_value());
       if (name == "lowerAscii") return Own(MapAscii(text, 'A', 'Z', 32));
       if (name == "upperAscii") return Own(MapAscii(text, 'a', 'z', -32));
       if (name == "trim") {

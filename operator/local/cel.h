@@ -3,7 +3,8 @@
 //
 // Known: literals (numbers, strings, raw strings, true, false, null, lists), self and oldSelf, fields, has(),
 // indexing, in, comparison, arithmetic, && || ! ?:, the macros all, exists, exists_one, filter, map, and the
-// functions size, matches, startsWith, endsWith, contains, lowerAscii, upperAscii, trim, int, double, string.
+// functions size, matches, startsWith, endsWith, contains, lowerAscii, upperAscii, trim, int, double, string,
+// type and isQuantity.
 // As in CEL an error in one side of && or || counts only if the other doesn't decide.
 #pragma once
 

@@ -34,7 +34,7 @@ class CrdAdmissionTest : public testing::Test {
 TEST_F(CrdAdmissionTest, AnEmptyClusterIsCompleted) {
   Json cluster = Object(k8s::kClusters, "quickstart", "{}");
   EXPECT_EQ(Refusal(clusters_, cluster), "");
-  EXPECT_EQ(k8s::FindInt(cluster, "spec.brokers", 0), 1);
+  EXPECT_EQ(k8s::FindString(cluster, "spec.balance.mode"), "Auto");
   const Json before = cluster;
   EXPECT_EQ(Refusal(clusters_, cluster, &before), "");
   EXPECT_EQ(cluster, before) << "what is complete stays as it is";
@@ -44,15 +44,19 @@ TEST_F(CrdAdmissionTest, ClustersAreHeldToTheirRules) {
   const std::pair<const char*, const char*> cases[] = {
       {R"({"borkers": 1})", "spec.borkers: unknown field, did you mean brokers?"},
       {R"({"brokers": "1"})", "spec.brokers: Invalid value: \"1\": must be of type integer"},
-      {R"({"listeners": [{"name": "a", "type": "nodePort"}]})", "add a listener of type internal"},
-      {R"({"config": {"log.dirs": "/x"}})", "spec.config: Invalid value: \"object\": "},
+      {R"({"listeners": [{"name": "a", "type": "nodePort"}]})", "Add a listener of type internal"},
+      {R"({"config": {"log.dirs": "/x"}})", "Use spec.storage.volumes instead."},
+      {R"({"balance": {"mode": true}})", "spec.balance.mode: Unsupported value: true"},
+      {R"({"balance": {"throttle": true}})", "spec.balance.throttle: Invalid value: true"},
+      {R"({"roll": {"maxUnavailable": 0}})", "spec.roll.maxUnavailable: Invalid value: 0"},
+      {R"({"storage": {"volumes": [{"name": "a", "size": "10GB"}]}})", "must be a size such as 10Gi"},
   };
   for (const auto& [spec, expected] : cases) {
     Json cluster = Object(k8s::kClusters, "c", spec);
     EXPECT_THAT(Refusal(clusters_, cluster), HasSubstr(expected)) << spec;
   }
   const std::pair<const char*, const char*> scaling[] = {
-      {R"({"maxBrokers": 6})", "without a target nothing is scaled"},
+      {R"({"maxBrokers": 6})", "Autoscaling needs a target"},
       {R"({"maxBrokers": 6, "minBrokers": 7, "targetCpuPercent": 50})", "minBrokers is more than maxBrokers"},
       {R"({"targetCpuPercent": 50})", "spec.autoscaling.maxBrokers: Required value"},
       {R"({"maxBrokers": 6, "targetBytesPerSecondPerBroker": "fast"})", "must be a size such as"},
@@ -62,7 +66,20 @@ TEST_F(CrdAdmissionTest, ClustersAreHeldToTheirRules) {
     EXPECT_THAT(Refusal(clusters_, cluster), HasSubstr(expected)) << autoscaling;
   }
   Json named = Object(k8s::kClusters, "9lives", "{}");
-  EXPECT_THAT(Refusal(clusters_, named), HasSubstr("a Cluster's name is at most 40"));
+  EXPECT_THAT(Refusal(clusters_, named), HasSubstr("A Cluster's name must be at most 40"));
+}
+
+TEST_F(CrdAdmissionTest, UnquotedScalarsAreAccepted) {
+  Json cluster = Object(k8s::kClusters, "c", R"({
+    "config": {"auto.create.topics.enable": false, "log.cleaner.min.cleanable.ratio": 0.1},
+    "roll": {"maxUnavailable": 1}, "listeners": [{"name": "a", "advertisedPort": 443}],
+    "balance": {"mode": false, "throttle": false, "networkBytesPerSecond": 125000000},
+    "storage": {"volumes": [{"name": "a", "size": 1000000000}]}})");
+  EXPECT_EQ(Refusal(clusters_, cluster), "");
+  Json topic = Object(k8s::kTopics, "t", R"({
+    "cluster": "c", "config": {"preallocate": true, "min.cleanable.dirty.ratio": 0.1},
+    "autoscaling": {"maxPartitions": 6, "targetBytesPerSecondPerPartition": 1000000}})");
+  EXPECT_EQ(Refusal(topics_, topic), "");
 }
 
 TEST_F(CrdAdmissionTest, TopicsAreHeldToTheirRules) {

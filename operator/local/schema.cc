@@ -84,6 +84,8 @@ StatusOr<Schema> ReadSchema(const json& definition, const std::string& path, int
   ReadBounds(definition, schema);
   if (const auto found = definition.find("enum"); found != definition.end() && found->is_array())
     schema.choices.assign(found->begin(), found->end());
+  if (const json* excluded = k8s::Find(definition, "not.enum"); excluded != nullptr && excluded->is_array())
+    schema.excluded.assign(excluded->begin(), excluded->end());
   if (const auto found = definition.find("default"); found != definition.end()) schema.default_value = *found;
   schema.pattern = k8s::FindString(definition, "pattern");
   if (!schema.pattern.empty()) {

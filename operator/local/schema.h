@@ -29,7 +29,8 @@ struct Schema {
   std::unique_ptr<Schema> additional;  // of maps: their values
   std::unique_ptr<Schema> items;
   std::vector<std::string> required;
-  std::vector<nlohmann::json> choices;  // enum
+  std::vector<nlohmann::json> choices;   // enum
+  std::vector<nlohmann::json> excluded;  // The values that `not.enum` lists.
   std::optional<double> minimum, maximum;
   bool exclusive_minimum = false, exclusive_maximum = false;
   std::optional<int64_t> min_length, max_length, min_items, max_items, min_properties, max_properties;

@@ -146,6 +146,8 @@ class Validation {
   }
 
   void CheckChoices(const Schema& schema, const Json& value, const std::string& path) {
+    if (std::find(schema.excluded.begin(), schema.excluded.end(), value) != schema.excluded.end())
+      Invalid(path, value, "must not have this value");
     if (schema.choices.empty()) return;
     if (std::find(schema.choices.begin(), schema.choices.end(), value) != schema.choices.end()) return;
     std::string supported;
@@ -180,8 +182,12 @@ class Validation {
       Invalid(path, value, fmt::format("should be at least {} chars long", *schema.min_length));
     if (schema.max_length && characters > *schema.max_length)
       faults.push_back({path, fmt::format("Too long: may not be more than {} bytes", *schema.max_length)});
-    if (schema.expression && !schema.expression->MatchesPartOf(text))
-      Invalid(path, value, fmt::format("should match '{}'", schema.pattern));
+    if (schema.expression && !schema.expression->MatchesPartOf(text)) {
+      // A rule of the same field explains the format better than the pattern does.
+      const size_t before = faults.size();
+      for (const SchemaRule& rule : schema.rules) JudgeOne(rule, value, nullptr, path);
+      if (faults.size() == before) Invalid(path, value, fmt::format("should match '{}'", schema.pattern));
+    }
   }
 
   void CheckArray(const Schema& schema, const Json& value, const Json* before, const std::string& path) {

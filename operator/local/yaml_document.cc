@@ -64,6 +64,8 @@ std::optional<Json> Real(std::string_view text) {
   const bool begins = !text.empty() && text.front() != 'e' && text.front() != 'E';
   if (!digit || !begins || !absl::SimpleAtod({text.data(), text.size()}, &number)) return std::nullopt;
   if (!std::isfinite(number)) return std::nullopt;
+  // kubectl sends a whole number such as 1e3 or 2.0 without a fraction, so the API server sees an integer.
+  if (number == std::trunc(number) && std::abs(number) < 0x1p63) return Json(static_cast<int64_t>(number));
   return Json(number);
 }
 

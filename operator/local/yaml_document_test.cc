@@ -31,7 +31,7 @@ TEST(YamlDocument, ScalarsMeanWhatTheyMeanToKubectl) {
                                                        {"010", "8"},
                                                        {"1_000", "1000"},
                                                        {"1.5", "1.5"},
-                                                       {"1e3", "1000.0"},
+                                                       {"1e3", "1000"},
                                                        {"~", "null"},
                                                        {"", "null"},
                                                        {"1.2.3", "\"1.2.3\""},

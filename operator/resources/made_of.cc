@@ -7,6 +7,8 @@
 #include <set>
 #include <vector>
 
+#include "operator/api/config_keys.h"
+#include "operator/api/config_value.h"
 #include "operator/api/fields.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/live_config.h"
@@ -19,12 +21,23 @@ namespace {
 using k8s::Json;
 
 constexpr const char* kConfig = "config";
+// The digests of the canonical spellings of those values in kConfig that are spelled in another way.
+constexpr const char* kCanonicalConfig = "canonicalConfig";
 constexpr std::string_view kNodePort = "{nodePort}";
 
 Json ConfigPart(const api::ClusterSpec& spec) {
   Json part = Json::object();
   for (const auto& [key, value] : spec.config) {
     if (!IsLiveKey(key)) part[key] = Digest(value);
+  }
+  return part;
+}
+
+Json CanonicalConfigPart(const api::ClusterSpec& spec) {
+  Json part = Json::object();
+  for (const auto& [key, value] : spec.config) {
+    const std::string canonical = api::CanonicalConfigValue(value);
+    if (!IsLiveKey(key) && canonical != value) part[key] = Digest(canonical);
   }
   return part;
 }
@@ -91,18 +104,50 @@ const Json& Part(const Json& record, const std::string& key) {
   return unsaid == Unsaid().end() ? *kNone : *unsaid;
 }
 
-// What was in a file once may be set while brokers run by now.
+// Returns the digest of `key` in the given part of a record, or an empty string if there is none.
+std::string DigestIn(const Json& record, const char* part, const std::string& key) {
+  const Json& digests = Part(record, part);
+  const auto found = digests.find(key);
+  return found != digests.end() && found->is_string() ? found->get<std::string>() : "";
+}
+
+std::string CanonicalDigestIn(const Json& record, const std::string& key) {
+  const std::string canonical = DigestIn(record, kCanonicalConfig, key);
+  return canonical.empty() ? DigestIn(record, kConfig, key) : canonical;
+}
+
+std::vector<std::string> ListenerNamesIn(const Json& record) {
+  const Json& listeners = Part(record, "listeners");
+  if (listeners.is_string()) return {listeners.get<std::string>()};  // This is a dedicated controller.
+  std::vector<std::string> names;
+  for (const Json& listener : listeners) names.push_back(k8s::FindString(listener, "name"));
+  return names;
+}
+
+// Compares the properties of two records. A record contains unknown keys, and an older record may contain
+// keys that are now changed without a restart. Neither kind is a reason to restart.
 void CompareConfig(const Json& before, const Json& wanted, std::vector<std::string>* changes) {
   std::set<std::string> keys;
-  for (const Json* part : {&before, &wanted}) {
+  for (const Json* part : {&Part(before, kConfig), &Part(wanted, kConfig)}) {
     if (!part->is_object()) continue;
     for (const auto& [key, value] : part->items()) keys.insert(key);
   }
+  const std::vector<std::string> listeners = ListenerNamesIn(wanted);
   for (const std::string& key : keys) {
-    const bool same = before.is_object() && before.contains(key) == wanted.contains(key) &&
-                      (!wanted.contains(key) || before[key] == wanted[key]);
-    if (!same && !IsLiveKey(key)) changes->push_back(fmt::format("{} {}", kConfig, key));
+    if (IsLiveKey(key) || !api::IsKnownBrokerKey(key, listeners)) continue;
+    // The record of an older operator has no canonical digests, so the plain ones are compared as well.
+    const bool same = DigestIn(before, kConfig, key) == DigestIn(wanted, kConfig, key) ||
+                      CanonicalDigestIn(before, key) == CanonicalDigestIn(wanted, key);
+    if (!same) changes->push_back(fmt::format("{} {}", kConfig, key));
   }
+}
+
+// Replaces each number with its string, so that `cpu: 1` and `cpu: "1"` compare equal.
+Json WithoutSpelling(Json value) {
+  if (value.is_number()) return api::CanonicalConfigValue(value.dump());
+  if (!value.is_structured()) return value;
+  for (Json& item : value) item = WithoutSpelling(std::move(item));
+  return value;
 }
 
 }  // namespace
@@ -129,6 +174,8 @@ Json MadeOf(const Subject& subject, const Member& member, const ServiceFactsByNa
                {"quorum", QuorumPart(subject.quorum, member)},
                {"roll", subject.meta.Annotation(kRollAnnotation)}};
   made.update(SchedulingPart(spec));
+  if (Json canonical = CanonicalConfigPart(spec); !canonical.empty())
+    made[kCanonicalConfig] = std::move(canonical);
   return made;
 }
 
@@ -147,12 +194,13 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const Json& w
   if (!before.is_object()) return std::nullopt;
   std::vector<std::string> changes;
   for (const auto& [key, value] : wanted.items()) {
+    if (key == kCanonicalConfig) continue;
     const Json& was = Part(before, key);
     if (key == kConfig) {
-      CompareConfig(was, value, &changes);
+      CompareConfig(before, wanted, &changes);
     } else if (key == "image" && was != value && was.is_string()) {
       changes.push_back(fmt::format("image {} to {}", was.get<std::string>(), value.get<std::string>()));
-    } else if (was != value) {
+    } else if (WithoutSpelling(was) != WithoutSpelling(value)) {
       changes.push_back(key);
     }
   }

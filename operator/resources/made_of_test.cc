@@ -166,5 +166,30 @@ TEST(MadeOfTest, WhatIsNoRecordTellsNothing) {
   EXPECT_EQ(Changes(k8s::ReadJson(R"({"config":7,"image":8})"), Made("{}")), "image");
 }
 
+TEST(MadeOfTest, UnknownKeysRestartNoBroker) {
+  const Json plain = Made("{}");
+  const Json misspelt =
+      Made(R"({"config":{"log.retention.hourz":1,"listener.name.other.max.connections":1}})");
+  EXPECT_EQ(Changes(plain, misspelt), "");
+  EXPECT_EQ(Changes(misspelt, plain), "");
+  EXPECT_EQ(Changes(plain, Made(R"({"config":{"listener.name.internal.max.connections":1}})")),
+            "config listener.name.internal.max.connections");
+}
+
+TEST(MadeOfTest, AnotherSpellingRestartsNoBroker) {
+  const Json quoted = Made(R"({"resources":{"limits":{"cpu":"0.5"}},
+    "config":{"auto.create.topics.enable":"False","sasl.login.refresh.window.factor":"1.0"}})");
+  const Json unquoted = Made(R"({"resources":{"limits":{"cpu":0.5}},
+    "config":{"auto.create.topics.enable":false,"sasl.login.refresh.window.factor":1.0}})");
+  EXPECT_EQ(Changes(quoted, unquoted), "");
+  EXPECT_EQ(Changes(unquoted, quoted), "");
+  Json of_older_operator = quoted;
+  of_older_operator.erase("canonicalConfig");
+  EXPECT_EQ(Changes(of_older_operator, quoted), "");
+  EXPECT_EQ(Changes(Made(R"({"config":{"auto.create.topics.enable":"False"}})"),
+                    Made(R"({"config":{"auto.create.topics.enable":"True"}})")),
+            "config auto.create.topics.enable");
+}
+
 }  // namespace
 }  // namespace dohle::resources

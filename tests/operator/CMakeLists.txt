@@ -1,6 +1,6 @@
 # What the operator believes of brokers, held against theirs.
 dohle_test(operator_live_config_test
-  SRCS live_config_test.cc
+  SRCS config_keys_test.cc live_config_test.cc
   DEPS operator_resources broker_config)
 
 # What the fixtures stand on.

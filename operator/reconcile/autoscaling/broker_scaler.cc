@@ -84,7 +84,8 @@ env::Task<void> BrokerScaler::Run(env::StopSignal* stop) {
         const bool told = cluster->autoscaling.has_value() && parts_.may_act();
         if (told) co_await WriteStatus(cluster, std::nullopt);
         clusters_.erase(cluster->meta.name);
-      } else if (!cluster->spec.paused && !cluster->meta.deleting() && cluster->faults.empty()) {
+      } else if (!cluster->spec.paused && !cluster->meta.deleting() && cluster->faults.empty() &&
+                 !cluster->brokers_omitted) {
         ClusterOf(*cluster).busy = true;
         // One that doesn't answer holds up no other.
         env::Spawn(parts_.executor, Look(cluster));

@@ -12,6 +12,7 @@
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/api/encode.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
+#include "operator/reconcile/cluster/broker_count_writer.h"
 #include "operator/reconcile/cluster/claimed.h"
 #include "operator/reconcile/cluster/cluster_healing.h"
 #include "operator/reconcile/cluster/cluster_objects.h"
@@ -20,6 +21,7 @@
 #include "operator/reconcile/cluster/controller_healing.h"
 #include "operator/reconcile/cluster/controller_renewal.h"
 #include "operator/reconcile/cluster/controller_roll.h"
+#include "operator/reconcile/cluster/existing_settings.h"
 #include "operator/reconcile/cluster/formation.h"
 #include "operator/reconcile/cluster/renewal_steps.h"
 #include "operator/reconcile/cluster/replication_defaults.h"
@@ -57,7 +59,7 @@ ClusterReconciler::ClusterReconciler(Parts parts)
       reporter_(parts_.events, parts_.clock) {}
 
 env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name) {
-  const Ref cluster = parts_.clusters.Get(name);
+  Ref cluster = parts_.clusters.Get(name);
   if (cluster == nullptr) {
     reporter_.Forget(name);
     step_failures_.erase(name);
@@ -70,6 +72,14 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   }
   // What it owns is collected by the API server; nothing of ours holds it up.
   if (cluster->meta.deleting()) co_return std::nullopt;
+  cluster = std::make_shared<const ClusterResource>(WithExistingSettings(*cluster, parts_.live(name)));
+  if (cluster->brokers_omitted && cluster->faults.empty()) {
+    const Status stored = co_await WriteBrokerCount(&parts_.client, cluster);
+    // In both cases the Cluster has a newer version, which is reconciled next.
+    if (stored.ok() || absl::IsAborted(stored)) co_return std::optional(kRollPoll);
+    if (!absl::IsCancelled(stored))
+      log::Warning("operator", "cluster {}: cannot write spec.brokers: {}", ToString(name), Message(stored));
+  }
 
   const env::MonotonicTime observed_at = parts_.clock.Now();
   ClusterSighting seen = co_await See(cluster);

@@ -1,19 +1,20 @@
 #include "operator/reconcile/cluster/cluster_resource.h"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "operator/api/decode.h"
+#include "operator/reconcile/cluster/omitted_fields.h"
 
 namespace dohle::reconcile {
 
 StatusOr<ClusterResource> ReadCluster(const k8s::Json& object) {
   ClusterResource cluster;
   DOHLE_ASSIGN_OR_RETURN(cluster.meta, k8s::ReadMeta(object));
-  api::Decoded<api::ClusterSpec> spec = api::DecodeClusterSpec(object);
-  cluster.spec = std::move(spec.value);
-  cluster.faults = std::move(spec.faults);
+  if (const k8s::Json* spec = k8s::Find(object, "spec")) cluster.stated_spec = k8s::WriteJson(*spec);
   cluster.status = api::DecodeClusterStatus(object);
   cluster.autoscaling = std::exchange(cluster.status.autoscaling, std::nullopt);
+  ResolveSpec(k8s::ReadJson(cluster.status.effective), &cluster);
   return cluster;
 }
 

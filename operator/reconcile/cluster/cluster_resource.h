@@ -14,9 +14,13 @@ namespace dohle::reconcile {
 
 struct ClusterResource {
   k8s::ObjectMeta meta;
-  api::ClusterSpec spec;  // what is at fault has its default
+  // The spec with its omitted fields resolved (omitted_fields.h). An invalid field has its default value.
+  api::ClusterSpec spec;
   std::vector<api::Fault> faults;
-  api::ClusterStatus status;  // without `autoscaling`
+  api::RawJson stated_spec;      // The spec as it is stored in the API server.
+  bool brokers_omitted = false;  // True if `stated_spec` has no `brokers`.
+  api::StringPairs kept_config;  // The entries of `spec.config` that `stated_spec` no longer contains.
+  api::ClusterStatus status;     // without `autoscaling`
   // That part of the status is written by who scales (autoscaling/broker_scaler.h), the rest by who
   // reconciles.
   std::optional<api::AutoscalingStatus> autoscaling;

@@ -7,8 +7,10 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "operator/api/condition.h"
+#include "operator/reconcile/cluster/config_warnings.h"
 #include "operator/reconcile/cluster/fault_tolerance.h"
 #include "operator/reconcile/cluster/occupancy.h"
+#include "operator/reconcile/cluster/omitted_fields.h"
 #include "operator/resources/names.h"
 #include "operator/resources/subject.h"
 
@@ -351,6 +353,8 @@ api::ClusterStatus StatusOf(const ClusterSighting& s, int64_t now_ms) {
   status.listeners = s.listeners;
   status.balance = s.balance;
   status.upgrade = s.upgrade;
+  status.effective = EffectiveSettings(*s.cluster);
+  SetConfigWarnings(*s.cluster, now_ms, &status.conditions);
   for (const PlannedStep& step : s.steps) {
     if (status.plan.size() == api::kMaxPlanSteps) break;
     status.plan.push_back(step.shown);

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/api/config_value.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/live_config.h"
 #include "operator/resources/names.h"
@@ -21,7 +22,7 @@ constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
 std::string Canonical(std::string value) {
   std::erase_if(value, [](char c) { return c == ' ' || c == '\t'; });
   for (char& c : value) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
-  return value;
+  return api::CanonicalConfigValue(value);
 }
 
 bool Has(const ConfigValues& values, const std::string& key, const std::string& value) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "operator/reconcile/cluster/config_warnings.h"
 
 namespace dohle::reconcile {
 
@@ -39,9 +40,9 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   }
   observed->in_grace_period = since && clock_.Now() - *since < absl::Milliseconds(kTransientProblemGraceMs);
 
-  const std::string previous_phase = status.phase;
-  status = StatusOf(*observed, clock_.WallTimeMs());
-  if (status.phase != previous_phase) log::Info("operator", "cluster {} is {}", ToString(name), status.phase);
+  const api::ClusterStatus previous = std::exchange(status, StatusOf(*observed, clock_.WallTimeMs()));
+  EmitConfigWarnings(cluster, previous.conditions, status.conditions, &events_);
+  if (status.phase != previous.phase) log::Info("operator", "cluster {} is {}", ToString(name), status.phase);
   for (const ClusterEvent& event : history.event_filter.OnStatus(status, observed->operation, now_ms)) {
     log::Info("operator", "cluster {}: {}: {}", ToString(name), event.reason, event.note);
     if (event.warning) {

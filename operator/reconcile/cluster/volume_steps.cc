@@ -57,7 +57,7 @@ void SizeOld(const VolumeFinding& finding, Json* claim) {
            claim);
   if (size.grown >= 0) Annotate(resources::kGrownAnnotation, size.grown, claim);
   Request(renewed && !fills ? finding.claim.requested : size.bytes, claim);
-  if (!renewed) return;
+  // The class of an existing claim is immutable, whatever the spec says or omits.
   (*claim)["spec"].erase("storageClassName");
   if (!finding.claim.storage_class.empty())
     (*claim)["spec"]["storageClassName"] = finding.claim.storage_class;

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_join.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "operator/api/config_keys.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -454,7 +455,7 @@ void Fail(TopicDecision& decision, const TopicInput& input, const TopicWorld& wo
   if (answered) decision.status.observed_generation = resource.meta.generation;
   RecordDeletionPolicy(resource.spec, decision.status);
   Refuse(decision, input, world, answered ? reason::kKafkaError : reason::kBrokerUnreachable,
-         std::string(Message(why)));
+         api::ExplainTopicConfigError(Message(why)));
 }
 
 void TellBlocked(TopicDecision& decision, const TopicInput& input, const TopicWorld& world,

@@ -1,0 +1,31 @@
+#include "operator/api/config_value.h"
+
+#include <fmt/format.h>
+
+#include <cmath>
+#include <cstdint>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+
+namespace dohle::api {
+
+std::string FormatConfigNumber(double number) {
+  // Helm reads every number as a double, which rounds Kafka's common limit Long.MAX_VALUE up to 2^63.
+  if (number == 0x1p63) return fmt::format("{}", INT64_MAX);
+  const bool whole = number == std::trunc(number) && std::abs(number) < 0x1p63;
+  return whole ? fmt::format("{}", static_cast<int64_t>(number)) : fmt::format("{}", number);
+}
+
+std::string CanonicalConfigValue(std::string_view value) {
+  std::string lower = absl::AsciiStrToLower(std::string(value));
+  if (lower == "true" || lower == "false") return lower;
+  // Integers are left alone, because a double cannot represent all of them.
+  const bool decimal = lower.find_first_of(".e") != std::string::npos &&
+                       lower.find_first_not_of("0123456789.e+-") == std::string::npos;
+  double number = 0;
+  if (decimal && absl::SimpleAtod(lower, &number) && std::isfinite(number)) return FormatConfigNumber(number);
+  return std::string(value);
+}
+
+}  // namespace dohle::api

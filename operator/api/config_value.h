@@ -1,0 +1,18 @@
+// Handles the different spellings that one configuration value can have in YAML and in the responses of a
+// broker. The functions are pure and may be called on any thread.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace dohle::api {
+
+// Returns the shortest text that Kafka parses as `number`. A whole number has no fraction and no exponent, so
+// it is also valid for a property of an integer type.
+std::string FormatConfigNumber(double number);
+
+// Returns a spelling that is the same for all spellings of one boolean or one number. For example, "False"
+// becomes "false", "0.50" becomes "0.5", and "1.0" becomes "1". Any other value is returned unchanged.
+std::string CanonicalConfigValue(std::string_view value);
+
+}  // namespace dohle::api
