@@ -105,7 +105,7 @@ struct Operator::Parts {
         broker_scaler({environment, executor, gated, events, kafka, clusters.clusters(),
                        [this](const k8s::ObjectName& name) { return MetricsPages(ToString(name)); },
                        [this](const k8s::ObjectName& name) { return clusters.BrokerAddress(name); },
-                       [this] { return Leads(); }}) {
+                       [this] { return Leads(); }, [this](const k8s::ObjectName& name) { return clusters.LiveOf(name); }}) {
     if (options.lease) {
       election.emplace(client, environment.clock, environment.random, *options.lease, options.identity,
                        runtime::ElectionLimits(), [this](bool leads) {
@@ -159,6 +159,7 @@ struct Operator::Parts {
       located.bootstrap = *address;
       located.brokers = cluster->spec.brokers;
       located.ready_brokers = cluster->status.ready_replicas;
+      located.max_moves_in_flight = cluster->spec.balance.max_moves_in_flight;
       located.default_replicas = resources::DefaultTopicReplicas(cluster->spec);
     } else {
       located.state = State::kNotReady;

@@ -11,5 +11,9 @@ target_compile_definitions(reconcile_autoscaling_test PRIVATE DOHLE_TESTDATA="${
 
 # Who feeds them and does what they decide.
 dohle_library(reconcile_scalers
-  SRCS broker_scaler.cc partition_scaler.cc
+  SRCS broker_inputs.cc broker_scaler.cc partition_scaler.cc
   DEPS reconcile_autoscaling reconcile_cluster reconcile_kafka reconcile_topics http)
+
+dohle_test(reconcile_scalers_test
+  SRCS broker_inputs_test.cc
+  DEPS reconcile_scalers)

@@ -10,6 +10,8 @@
 #include "lib/base/log.h"
 #include "lib/http/http_client.h"
 #include "operator/api/time_text.h"
+#include "operator/reconcile/autoscaling/broker_inputs.h"
+#include "operator/reconcile/kafka/kafka_admin_control.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
@@ -169,25 +171,16 @@ env::Task<void> BrokerScaler::LookAtDisks(Ref resource, Cluster* cluster) {
   const StatusOr<std::shared_ptr<KafkaClient>> kafka = parts_.kafka.Get(*address);
   if (!kafka.ok()) co_return;
   const std::shared_ptr<KafkaClient> client = *kafka;
-  const StatusOr<std::vector<kafka::client::TopicDescription>> topics = co_await client->admin.ListTopics();
-  if (topics.ok()) {
-    size_t most = 1;
-    for (const auto& topic : *topics) {
-      for (const auto& partition : topic.partitions) most = std::max(most, partition.replicas.size());
-    }
-    cluster->most_replicas = static_cast<int32_t>(most);
-  }
+  const auto description = co_await client->cluster_admin.DescribeCluster();
+  if (!description.ok()) co_return;
+  const auto reassignments = co_await client->cluster_admin.ListReassignments();
+  if (!reassignments.ok()) co_return;
+  const auto topics = co_await client->admin.ListTopics();
+  if (!topics.ok()) co_return;
   const kafka::client::LogDirs dirs = co_await client->admin.DescribeLogDirs();
-  std::map<NodeId, BrokerReading> brokers;
-  for (const auto& dir : dirs.dirs) {
-    if (!dir.status.ok() || dir.total_bytes <= 0 || dir.usable_bytes < 0) continue;
-    BrokerReading& reading = brokers[dir.broker];
-    reading.disk_bytes = reading.disk_bytes.value_or(0) + static_cast<double>(dir.total_bytes);
-    reading.disk_used_bytes =
-        reading.disk_used_bytes.value_or(0) + static_cast<double>(dir.total_bytes - dir.usable_bytes);
-  }
-  cluster->disks.clear();
-  for (const auto& [id, reading] : brokers) cluster->disks.push_back(reading);
+  const Topology topology = TopologyOf(*description, *topics, *reassignments, {}, dirs);
+  cluster->most_replicas = FewestBrokersForTopics(resource->spec, topology);
+  cluster->disks = DiskReadings(*resource, parts_.live(resource->meta.name), topology);
   cluster->disks_ms = NowMs();
 }
 

@@ -21,6 +21,7 @@
 #include "operator/k8s/client.h"
 #include "operator/reconcile/autoscaling/broker_decider.h"
 #include "operator/reconcile/autoscaling/broker_page.h"
+#include "operator/reconcile/cluster/cluster_plan.h"
 #include "operator/reconcile/cluster/cluster_resource.h"
 #include "operator/reconcile/event_sink.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
@@ -46,6 +47,8 @@ class BrokerScaler {
     // "host:port" of a broker that is ready.
     std::function<std::optional<std::string>(const k8s::ObjectName& cluster)> address;
     std::function<bool()> may_act;
+    // Returns the objects that belong to a Cluster. The scaler reads the sizes of the claims.
+    std::function<LiveObjects(const k8s::ObjectName& cluster)> live;
   };
   explicit BrokerScaler(Parts parts) : parts_(std::move(parts)) {}
 

@@ -184,7 +184,9 @@ env::Task<void> PartitionScaler::FindRecords(Cluster* cluster, kafka::client::Ad
   std::vector<kafka::client::LeaderOfPartition> partitions;
   for (const auto& topic : *topics) {
     const bool asked = names->at(topic.name)->key_order == api::KeyOrder::kStrict;
-    if (!asked || cluster->topics[topic.name].has_records) continue;
+    std::optional<bool>& has_records = cluster->topics[topic.name].has_records;
+    if (!asked || has_records == true) continue;
+    has_records = false;
     for (const auto& partition : topic.partitions) {
       partitions.push_back({topic.name, partition.index, partition.leader});
     }
@@ -192,8 +194,9 @@ env::Task<void> PartitionScaler::FindRecords(Cluster* cluster, kafka::client::Ad
   if (partitions.empty()) co_return;
   const std::vector<StatusOr<int64_t>> ends = co_await admin->LatestOffsets(partitions);
   for (size_t i = 0; i < ends.size(); ++i) {
-    // One that doesn't answer may have had some.
-    if (!ends[i].ok() || *ends[i] > 0) cluster->topics[partitions[i].topic].has_records = true;
+    std::optional<bool>& has_records = cluster->topics[partitions[i].topic].has_records;
+    if (ends[i].ok() && *ends[i] > 0) has_records = true;
+    if (!ends[i].ok() && has_records == false) has_records.reset();
   }
 }
 
@@ -223,10 +226,13 @@ env::Task<void> PartitionScaler::CountConsumers(kafka::client::Admin* admin, Gro
     }
   }
   if (asked.empty()) co_return;
-  const std::vector<StatusOr<kafka::client::GroupDescription>> described =
-      co_await admin->DescribeGroups(asked);
+  // Each of the two requests describes the groups of one protocol. DescribeGroups may report a group of the
+  // consumer protocol (KIP-848) as dead, so the other answer takes precedence.
+  const auto classic = co_await admin->DescribeGroups(asked);
+  const auto modern = co_await admin->DescribeConsumerGroups(asked);
   for (size_t i = 0; i < behind.size(); ++i) {
-    if (described[i].ok()) behind[i]->members = described[i]->members;
+    const StatusOr<kafka::client::GroupDescription>& described = modern[i].ok() ? modern[i] : classic[i];
+    if (described.ok()) behind[i]->members = described->members;
   }
 }
 

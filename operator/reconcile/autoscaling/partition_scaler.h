@@ -50,7 +50,8 @@ class PartitionScaler {
     PartitionState state;
     TopicScaling scaling;
     int64_t asked_ms = 0;      // when scaling.partitions was last set
-    bool has_records = false;  // once known, for good
+    // Whether the topic has ever had a record. It is unset while a leader does not answer, and stays true once set.
+    std::optional<bool> has_records;
   };
   struct Cluster {
     TopicByteRates rates;

@@ -24,6 +24,9 @@ constexpr double kKeepUp = 2;
 // By how much a rate that is set must differ from what is to spare to be set anew.
 constexpr double kStep = 0.25;
 
+// An automatic throttle is never lower than this, so that every copy finishes.
+constexpr int64_t kMinThrottleBytesPerSecond = 1 << 20;
+
 // What is missing of less than this is copied before a throttle is in place.
 constexpr int64_t kLeastRefill = 256 << 20;
 
@@ -57,7 +60,7 @@ int64_t ThrottleRate(const ThrottleGoals& goals) {
   const double load = goals.busiest_bytes_per_second;
   const double spare = std::max({kShare * (static_cast<double>(goals.broker_bytes_per_second) - load),
                                  kLeastShare * load, kKeepUp * goals.copied_bytes_per_second});
-  const int64_t rate = std::max(goals.least_bytes_per_second, TwoDigits(spare));
+  const int64_t rate = std::max(kMinThrottleBytesPerSecond, TwoDigits(spare));
   const auto set = static_cast<double>(goals.set_bytes_per_second);
   const bool near = std::abs(static_cast<double>(rate) - set) < kStep * set;
   return near ? goals.set_bytes_per_second : rate;

@@ -22,7 +22,6 @@ struct ThrottleGoals {
   double busiest_bytes_per_second = 0;       // what the busiest broker carries besides; 0: idle, or unknown
   double copied_bytes_per_second = 0;        // what is added meanwhile to what is copied; likewise
   int64_t set_bytes_per_second = 0;          // that holds now; 0: none
-  int64_t least_bytes_per_second = 1 << 20;  // so that it ends some day
 };
 
 // Bytes a second for each broker, in and out; 0: no throttle. What is to spare: four fifths of what the

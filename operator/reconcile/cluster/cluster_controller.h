@@ -46,6 +46,8 @@ class ClusterController {
   std::vector<std::string> BrokerHosts(const k8s::ObjectName& cluster) const;
   // Of one that is ready: "host:port" of its inner listener.
   std::optional<std::string> BrokerAddress(const k8s::ObjectName& cluster) const;
+  // Returns the objects that carry the Cluster's label, as the informers last saw them.
+  LiveObjects LiveOf(const k8s::ObjectName& cluster) const;
   runtime::Informer<ClusterResource>& clusters() { return clusters_; }
   const ClusterReconciler& reconciler() const { return reconciler_; }
   const runtime::WorkQueue& queue() { return controller_.queue(); }
@@ -58,7 +60,6 @@ class ClusterController {
   };
   void AddKind(const Parts& parts, const k8s::Resource& resource);
   std::optional<PodState> ReadyBroker(const k8s::ObjectName& cluster) const;
-  LiveObjects LiveOf(const k8s::ObjectName& cluster) const;
 
   env::Executor& executor_;
   runtime::Informer<ClusterResource> clusters_;

@@ -109,13 +109,15 @@ ReplicationVerdict JudgeReplication(const std::string& topic, const ReplicationR
           target};
 }
 
-ReplicationStep PlanReplication(const Topology& observed, const StringMap<ReplicaTarget>& wanted) {
+ReplicationStep PlanReplication(const Topology& observed, const StringMap<ReplicaTarget>& wanted, std::optional<int32_t> max_moves_in_flight) {
   const Topology topology = WithoutSurplusPartitions(observed, wanted);
   BalanceGoals goals;
   goals.only_factors = true;
   for (const auto& [topic, target] : wanted) goals.replication_factors[topic] = target.replicas;
   const BalancePlan plan = MakeBalancePlan(topology, goals);
-  BalanceWave wave = NextWave(topology, plan, {});
+  MoveLimits limits;
+  limits.partitions = max_moves_in_flight.value_or(limits.partitions);
+  BalanceWave wave = NextWave(topology, plan, limits);
   ReplicationStep step;
   for (size_t i = 0; i < wave.begun.size(); ++i) {
     ReassignPartitions::Move& move = wave.reassign.moves[i];

@@ -98,5 +98,11 @@ TEST(TopicReplicationTest, ShrinksToTheLeaderAndThoseInSync) {
       "t-0 -> 2\nt-1 -> 0\n");
 }
 
+TEST(TopicReplicationLimitTest, CopiesNoMorePartitionsAtOnceThanTheClusterAllows) {
+  const TopologyText text("broker 0\nbroker 1\ntopic t\nt-0..3 over=0,1 bytes=1G\n");
+  EXPECT_EQ(PlanReplication(text.topology, {{"t", {2}}}).moves.size(), 4U);
+  EXPECT_EQ(PlanReplication(text.topology, {{"t", {2}}}, 1).moves.size(), 1U);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile

@@ -2,11 +2,14 @@
 
 from . import autoscaling, balancing, brokers, clusters, controllers, drift, external, files, healing, metrics, operators, rolls, scaling, several, topics, upgrades, volumes
 from . import availability
+from . import traffic
 
 GROUPS = {"availability": availability.run,
           "autoscaling": autoscaling.run, "broker-autoscaling": autoscaling.run_brokers, "lag-autoscaling": autoscaling.run_lag,
           "balancing": balancing.run, "files": files.run, "topics": topics.run, "drift": drift.run,
           "brokers": brokers.run, "clusters": clusters.run, "controllers": controllers.run, "operators": operators.run, "several": several.run, "rolls": rolls.run, "scaling": scaling.run,
           "healing": healing.run,
+          "traffic-one-replica": traffic.run_one_replica, "traffic-leaders-only": traffic.run_leaders_only,
+          "traffic-five-brokers": traffic.run_five_brokers,
           "lag": metrics.run_lag, "throughput": metrics.run_throughput, "external": external.run, "upgrades": upgrades.run,
           "volumes": volumes.run}

@@ -1,0 +1,24 @@
+// Derives the inputs of the broker autoscaler that do not come from the brokers' metrics. Pure.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "operator/reconcile/autoscaling/broker_decider.h"
+#include "operator/reconcile/cluster/cluster_plan.h"
+#include "operator/reconcile/cluster/cluster_resource.h"
+#include "operator/reconcile/kafka/topology.h"
+
+namespace dohle::reconcile::autoscaling {
+
+// Returns the fewest brokers that can hold every topic. Replicas that a reassignment is removing do not count.
+// Internal topics do not count either if their replication factor follows the number of brokers.
+int32_t FewestBrokersForTopics(const api::ClusterSpec& spec, const Topology& topology);
+
+// Returns one reading with the used and the total bytes for each broker that reports its volumes. A volume that
+// shares its file system, such as a directory on the node, counts with the bytes of its replicas and the size of
+// its claim. Brokers could not relieve a disk that other programs have filled.
+std::vector<BrokerReading> DiskReadings(const ClusterResource& cluster, const LiveObjects& live,
+                                        const Topology& topology);
+
+}  // namespace dohle::reconcile::autoscaling
