@@ -1,5 +1,6 @@
 #include "operator/cluster_meter.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lib/base/log.h"
@@ -12,6 +13,7 @@ namespace {
 
 constexpr size_t kMaxPageBytes = size_t{32} << 20;
 constexpr size_t kConcurrentPages = 8;
+constexpr int kMeasurementsToAwaitCoordinators = 12;
 constexpr absl::Duration kScrapeTimeout = absl::Seconds(3);
 constexpr absl::Duration kLeaderTimeout = absl::Seconds(3);
 
@@ -50,6 +52,9 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
     published.merge(page.partial_lag);
   }
   results_.lag = lag;
+  if (!results_.groups_known) {
+    results_.groups_known = status.ok() || ++measurements_ >= kMeasurementsToAwaitCoordinators;
+  }
   results_.largest_lags = reconcile::LargestLags(*lag);
   results_.unpublished_lags = reconcile::UnpublishedLags(*lag, published);
   results_.throughput.Add(began_ms, lag->topics, std::move(counters));
@@ -57,7 +62,7 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
 }
 
 env::Task<Status> ClusterMeter::RefreshTopicsAndGroups(kafka::client::ClusterClient* client) {
-  const Status status = co_await groups_.Refresh(client);
+  Status status = co_await groups_.Refresh(client);
   kafka::client::Admin admin(*client);
   const StatusOr<std::vector<kafka::client::TopicDescription>> listed = co_await admin.ListTopics();
   if (!listed.ok()) co_return listed.status();
@@ -67,11 +72,14 @@ env::Task<Status> ClusterMeter::RefreshTopicsAndGroups(kafka::client::ClusterCli
   }
   topics_.emplace();
   for (const kafka::client::TopicDescription& topic : *listed) {
-    if (topic.internal && !consumed.contains(topic.name)) continue;
     std::vector<NodeId> leaders;
     for (const kafka::client::PartitionDescription& partition : topic.partitions)
       leaders.push_back(partition.leader);
-    topics_->push_back({topic.name, topic.id, std::move(leaders)});
+    if (topic.name == "__consumer_offsets" && std::ranges::count(leaders, kNoNode) > 0) {
+      status.Update(MakeStatus(StatusCode::kUnavailable, "some groups have no coordinator"));
+    }
+    if (!topic.internal || consumed.contains(topic.name))
+      topics_->push_back({topic.name, topic.id, std::move(leaders)});
   }
   co_return status;
 }

@@ -27,6 +27,9 @@ class ClusterMeter {
     reconcile::TopicThroughput throughput;
     StringMap<int64_t> stored_bytes;  // The size of all replicas of each topic.
     bool complete = false;            // False if the cluster or one of its coordinators did not respond.
+    // False while some groups may never have been seen, so that the largest lags may be too small. It becomes
+    // true with the first complete measurement, or after about a minute if a coordinator stays unavailable.
+    bool groups_known = false;
   };
 
   // `env` and `executor` must outlive the meter.
@@ -57,6 +60,7 @@ class ClusterMeter {
   std::optional<std::vector<kafka::lag::TopicLeaders>>
       topics_;  // Empty until the cluster has responded once.
   kafka::lag::LagMeter lag_meter_;
+  int measurements_ = 0;
   Results results_;
 };
 

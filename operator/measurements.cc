@@ -177,7 +177,7 @@ std::optional<reconcile::TopicMeasures> Measurements::Of(const std::string& key,
   const auto lag = results.largest_lags.find(topic);
   const bool consumed = lag != results.largest_lags.end();
   // The status keeps its previous figures rather than showing incomplete ones.
-  if (!rates || (consumed && !lag->second)) return std::nullopt;
+  if (!rates || !results.groups_known || (consumed && !lag->second)) return std::nullopt;
   reconcile::TopicMeasures measures;
   if (const auto bytes = results.stored_bytes.find(topic); bytes != results.stored_bytes.end()) {
     measures.bytes = bytes->second;
@@ -242,6 +242,7 @@ void Measurements::CollectLargestLags(runtime::MetricSink& sink) const {
                seconds ? "The lag in seconds of the group that has the most unread records."
                        : "The lag in records of the group that has the most unread records.");
     for (const Cluster* cluster : MeasuredClusters()) {
+      if (!cluster->results().groups_known) continue;
       for (const auto& [topic, lag] : cluster->results().largest_lags) {
         double value = std::numeric_limits<double>::quiet_NaN();
         if (lag) value = seconds ? lag->seconds : static_cast<double>(lag->records);

@@ -80,7 +80,7 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
       const auto partition = services_.partitions.Find(partitions[i].topic, partitions[i].partition);
       if (partition == nullptr) continue;
       const replica::EpochCheck check = co_await partition->CheckEpochAndBounds(kNoLeaderEpoch);
-      // The high watermark of a new leader may be lower than what consumers have already seen (KIP-207).
+      // The high watermark of a new leader may be lower than offsets that consumers have read (KIP-207).
       if (check.problem != replica::FetchProblem::kNone || check.high_watermark_lags) continue;
       bounds[i] = LogBounds{check.log_start_offset.value(), check.high_watermark.value()};
     }

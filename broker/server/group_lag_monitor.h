@@ -28,7 +28,7 @@ class GroupLagMonitor {
   // and then uses their last known values. Any executor may call it, but the calls must not overlap.
   env::Task<Snapshot> Measure(metadata::ImagePtr image, std::vector<kafka::lag::ConsumerGroup> groups);
 
-  // Closes the connections to other brokers for good. Must be called on the environment's first executor.
+  // Permanently closes the connections to other brokers. Must be called on the environment's first executor.
   void Stop();
 
  private:

@@ -8,19 +8,60 @@ tests:
       - {series: 'kafka_server_brokertopicmetrics_bytesin_total{namespace="n", dohle_cluster="c", dohle_broker="0"}', values: "0+600x10"}
       - {series: 'kafka_server_brokertopicmetrics_bytesin_total{namespace="n", dohle_cluster="c", dohle_broker="0", topic="t"}', values: "0+600x10"}
       - {series: 'kafka_server_brokertopicmetrics_bytesin_total{namespace="n", dohle_cluster="c", dohle_broker="1"}', values: "0+1200x10"}
+      # Offset commits are not traffic of producers.
+      - {series: 'kafka_server_brokertopicmetrics_bytesin_total{namespace="n", dohle_cluster="c", dohle_broker="1", topic="__consumer_offsets"}', values: "0+300x10"}
       - {series: 'kafka_log_log_size{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "7x10"}
       - {series: 'kafka_log_log_size{namespace="n", dohle_cluster="c", topic="t", partition="1"}', values: "8x10"}
-      # Of the broker, and of the operator for the same.
+      # The coordinator has moved between the scrapes of two brokers.
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", dohle_broker="0", consumergroup="g", topic="t", partition="0"}', values: "5x10"}
-      - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="g", topic="t", partition="0"}', values: "6x10"}
-      - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="g", topic="t", partition="1"}', values: "10x10"}
+      - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", dohle_broker="1", consumergroup="g", topic="t", partition="0"}', values: "6x10"}
+      - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", dohle_broker="1", consumergroup="g", topic="t", partition="1"}', values: "10x10"}
     promql_expr_test:
       - expr: dohle_cluster:bytes_in:rate5m
         eval_time: 10m
-        exp_samples: [{labels: 'dohle_cluster:bytes_in:rate5m{namespace="n", dohle_cluster="c"}', value: 30}]
+        exp_samples: [{labels: 'dohle_cluster:bytes_in:rate5m{namespace="n", dohle_cluster="c"}', value: 25}]
       - expr: dohle_cluster:stored_bytes:sum
         eval_time: 10m
         exp_samples: [{labels: 'dohle_cluster:stored_bytes:sum{namespace="n", dohle_cluster="c"}', value: 15}]
       - expr: dohle_consumergroup:lag_records:sum
         eval_time: 10m
         exp_samples: [{labels: 'dohle_consumergroup:lag_records:sum{namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 16}]
+  # The coordinator is missing in minutes 1 and 2. Its successor does not know the lag in minute 3. The group is
+  # deleted in minute 5.
+  - interval: 1m
+    input_series:
+      - {series: 'dohle_group_coordinator_partitions{namespace="n", dohle_cluster="c", dohle_broker="1"}', values: "2x6"}
+      - {series: 'dohle_group_coordinator_partition_loaded{namespace="n", dohle_cluster="c", dohle_broker="0", partition="0"}', values: "1 stale"}
+      - {series: 'dohle_group_coordinator_partition_loaded{namespace="n", dohle_cluster="c", dohle_broker="1", partition="0"}', values: "_ _ _ 1 1 1 1"}
+      - {series: 'dohle_group_coordinator_partition_loaded{namespace="n", dohle_cluster="c", dohle_broker="1", partition="1"}', values: "1x6"}
+      - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", dohle_broker="0", consumergroup="g", topic="t", partition="0"}', values: "40 stale"}
+      - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", dohle_broker="1", consumergroup="g", topic="t", partition="0"}', values: "_ _ _ NaN 70 stale"}
+      - {series: 'kafka_consumergroup_lag_sum{namespace="n", dohle_cluster="c", dohle_broker="0", consumergroup="g", topic="t"}', values: "40 stale"}
+      - {series: 'kafka_consumergroup_lag_sum{namespace="n", dohle_cluster="c", dohle_broker="1", consumergroup="g", topic="t"}', values: "_ _ _ NaN 70 stale"}
+      - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", dohle_broker="0", consumergroup="g", topic="t", partition="0"}', values: "40 stale"}
+      - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", dohle_broker="1", consumergroup="g", topic="t", partition="0"}', values: "_ _ _ NaN 70 stale"}
+    promql_expr_test:
+      - expr: dohle_consumergroup:lag_records:sum
+        eval_time: 2m
+        exp_samples: [{labels: 'dohle_consumergroup:lag_records:sum{namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 40}]
+      - expr: dohle_consumergroup:lag_records:sum
+        eval_time: 3m
+        exp_samples: [{labels: 'dohle_consumergroup:lag_records:sum{namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 40}]
+      - expr: dohle_consumergroup:lag_records:sum
+        eval_time: 4m
+        exp_samples: [{labels: 'dohle_consumergroup:lag_records:sum{namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 70}]
+      - expr: dohle_consumergroup:lag_records:sum
+        eval_time: 5m
+        exp_samples: []
+      - expr: dohle_consumergroup:lag_seconds:max
+        eval_time: 2m
+        exp_samples: [{labels: 'dohle_consumergroup:lag_seconds:max{namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 40}]
+      - expr: dohle_consumergroup:lag_seconds:max
+        eval_time: 3m
+        exp_samples: [{labels: 'dohle_consumergroup:lag_seconds:max{namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 40}]
+      - expr: dohle_consumergroup:lag_seconds:max
+        eval_time: 4m
+        exp_samples: [{labels: 'dohle_consumergroup:lag_seconds:max{namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 70}]
+      - expr: dohle_consumergroup:lag_seconds:max
+        eval_time: 5m
+        exp_samples: []

@@ -25,7 +25,7 @@ void TopicThroughput::Add(int64_t now_ms, const std::vector<kafka::lag::TopicBou
   for (auto& [name, topic] : topics_) {
     topic.samples.push_back({now_ms, topic.total});
     while (topic.samples.size() > 2 && now_ms - topic.samples[1].time_ms >= kThroughputWindowMs) {
-      topic.samples.pop_front();
+      topic.samples.erase(topic.samples.begin());
     }
   }
   previous_ms_ = now_ms;

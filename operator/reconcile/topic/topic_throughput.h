@@ -7,7 +7,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,7 +24,7 @@ inline constexpr int64_t kThroughputWindowMs = 15'000;
 // The counters from the metrics page of one broker.
 struct BrokerCounters {
   std::string address;
-  int64_t start_time_ms = 0;  // When the broker's process started, or 0 if the page does not say.
+  int64_t start_time_ms = 0;  // When the broker's process started, or 0 if that is unknown.
   StringMap<TopicBytes> topics;
 };
 
@@ -54,7 +53,7 @@ class TopicThroughput {
     TopicId id;
     std::vector<std::optional<int64_t>> ends;  // The last known high watermark of each partition.
     Throughput total;
-    std::deque<Sample> samples;
+    std::vector<Sample> samples;
   };
   struct Broker {
     int64_t seen_ms = 0;

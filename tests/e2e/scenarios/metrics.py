@@ -1,12 +1,11 @@
 """Lag and throughput, in statuses and in the operator's metrics, agree with what the clients did."""
 
-from harness.scenario import eventually
+from harness.scenario import equal, eventually
 from world import sum_of
 
 import deadlines
 
 WRITTEN, READ = 1000, 400
-# The operator's metric -> its labels for the group, see docs/metrics.md.
 LAG = "kafka_consumergroup_lag"
 
 
@@ -23,9 +22,8 @@ def lag(world):
     broker = world.broker_pod()["status"]["podIP"]
     eventually(lambda: sum_of(world.scrape(broker), LAG, consumergroup="readers", topic="measured") == WRITTEN - READ,
                "the lag by the broker", deadlines.METRICS_AGREE)
-    operator = world.operator_pods()[0]["status"]["podIP"]
-    eventually(lambda: sum_of(world.scrape(operator), LAG, consumergroup="readers", topic="measured") == WRITTEN - READ,
-               "the lag by the operator", deadlines.METRICS_AGREE)
+    for pod in world.operator_pods():
+        equal(None, sum_of(world.scrape(pod["status"]["podIP"]), LAG), "the lag that an operator publishes beside the brokers")
 
 
 def bytes_and_rates(world):

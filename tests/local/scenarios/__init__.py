@@ -1,6 +1,7 @@
 """The groups of scenarios; they run beside each other, each in its own order."""
 
 from . import autoscaling, balancing, brokers, clusters, controllers, drift, external, files, healing, metrics, operators, rolls, scaling, several, topics, upgrades, volumes
+from . import lag
 from . import availability
 from . import traffic
 
@@ -8,6 +9,7 @@ GROUPS = {"availability": availability.run,
           "autoscaling": autoscaling.run, "broker-autoscaling": autoscaling.run_brokers, "lag-autoscaling": autoscaling.run_lag,
           "balancing": balancing.run, "files": files.run, "topics": topics.run, "drift": drift.run,
           "brokers": brokers.run, "clusters": clusters.run, "controllers": controllers.run, "operators": operators.run, "several": several.run, "rolls": rolls.run, "scaling": scaling.run,
+          "lag-1": lag.run_on(1), "lag-3": lag.run_on(3), "lag-5": lag.run_on(5), "lag-without-operator": lag.run_without_operator,
           "healing": healing.run,
           "traffic-one-replica": traffic.run_one_replica, "traffic-leaders-only": traffic.run_leaders_only,
           "traffic-five-brokers": traffic.run_five_brokers,

@@ -14,20 +14,16 @@ AGREE = 45  # seconds: measured every 5 s, in statuses every 30 s
 def lag(world):
     world.produce("measured", range(WRITTEN))
     world.kcat("-G", "readers", "-X", "auto.offset.reset=earliest", "-X", "enable.auto.offset.store=true", "-c", str(READ), "-q", "measured")
-    read = eventually(lambda: world.metric("kafka_consumergroup_current_offset", consumergroup="readers", topic="measured"),
-                      "committed offsets", AGREE)
-    eventually(lambda: world.metric("kafka_consumergroup_lag", consumergroup="readers", topic="measured") == WRITTEN - READ,
-               f"a lag of {WRITTEN - READ}", AGREE)
-    equal(READ, read, "the committed offset")
-    eventually(lambda: world.metric("kafka_consumergroup_lag_seconds", consumergroup="readers", topic="measured") > 0, "a lag in seconds", AGREE)
     host = world.get("Pod", "main-broker-0")["status"]["podIP"] + ":9404"
-    eventually(lambda: world.metric("kafka_consumergroup_lag", host, consumergroup="readers", topic="measured") == WRITTEN - READ,
-               "the lag by the broker", AGREE)
+    labels = {"consumergroup": "readers", "topic": "measured"}
+    equal(READ, world.metric("kafka_consumergroup_current_offset", host, **labels), "the committed offset")
+    eventually(lambda: world.metric("kafka_consumergroup_lag", host, **labels) == WRITTEN - READ, "the lag that the broker publishes")
 
     def in_status(thing):
         found = thing["status"].get("largestLag") or {}
         return (found.get("group"), found.get("records")) == ("readers", WRITTEN - READ) and found.get("seconds", 0) > 0
     world.until("Topic", "measured", in_status, f"a lag of {WRITTEN - READ} in the status", AGREE)
+    equal(None, world.metric("kafka_consumergroup_lag", **labels), "the lag that the operator publishes")
 
 
 def throughput(world):

@@ -1,0 +1,239 @@
+"""The life of the quickstart under continuous load.
+
+The Cluster grows from one broker to three and then five, rebalances a skewed load, adds partitions by autoscaling,
+loses a broker and shrinks to three brokers again. Throughout, a consumer with default settings reads every record, the
+published lag agrees with the clients' own counts, and the Cluster stays Ready.
+"""
+
+import collections
+import json
+import threading
+import time
+
+from harness.process import Child, Failure
+from harness.scenario import check, equal, eventually
+from harness.status_watch import StatusWatch
+from world import HERE, ROOT, condition, is_ready, sum_of
+
+import deadlines
+
+NAMESPACE, CLUSTER = "lifecycle", "quickstart"
+TOPICS = ("orders", "clicks")
+ACTIVE_GROUP = "shoppers"
+STOPPED_GROUP = "auditors"  # This group reads the first records and then stops, so its lag grows all the time.
+FIRST_RECORDS = 10
+EVEN_LOAD = {"clicks": [20] * 6}
+TOLERANCE = 0.1  # This is the default of spec.balance.tolerancePercent.
+MOST_EVENTS = 30
+# A published lag may be this old, because it is measured periodically and survives a change of leader.
+LAG_AGE_S = 15
+
+
+class Story:
+    """Holds the clients and the observers that run through all chapters."""
+
+    def __init__(self, world):
+        self.world = world
+        self.clients = None
+        self.lag_samples = []  # Each sample is (start time, end time, {(group, topic): published lag}).
+        self._stopped = threading.Event()
+        self._sampler = threading.Thread(target=self._sample_lag, daemon=True)
+
+    def cluster(self):
+        return self.world.api.get("clusters", CLUSTER, NAMESPACE)
+
+    def bootstrap(self):
+        return self.world.bootstrap("external", CLUSTER, NAMESPACE)
+
+    def partitions(self, topic):
+        topics = json.loads(self.world.kcat(self.bootstrap(), "-L", "-J"))["topics"]
+        return next(t["partitions"] for t in topics if t["topic"] == topic)
+
+    def set_load(self, load):
+        self.clients.send(json.dumps(load))
+
+    def counts(self):
+        return json.loads(self.clients.wait_for(lambda lines: lines[-1:], "the clients report")[0])
+
+    def start_clients(self):
+        self.clients = Child([self.world.python, HERE / "clients/shop.py", self.bootstrap(), ACTIVE_GROUP], self.world.directory / "shop.log")
+
+    def start_sampling(self):
+        self._sampler.start()
+
+    def stop(self):
+        self._stopped.set()
+        if self._sampler.is_alive():
+            self._sampler.join()
+        if self.clients is not None:
+            self.clients.kill()
+
+    def published_lag(self):
+        """Adds up the lag on the pages of all brokers and operators, as `sum(kafka_consumergroup_lag)` does."""
+        brokers = self.world.api.list("pods", NAMESPACE, f"dohle.dev%2Fcluster%3D{CLUSTER}")
+        lag = {}
+        for pod in brokers + self.world.operator_pods():
+            try:
+                page = self.world.scrape(pod["status"]["podIP"])
+            except (Failure, KeyError):
+                continue  # The Pod is starting or stopping, and Prometheus would not reach it either.
+            for key in ((group, topic) for group in (ACTIVE_GROUP, STOPPED_GROUP) for topic in TOPICS):
+                if (value := sum_of(page, "kafka_consumergroup_lag", consumergroup=key[0], topic=key[1])) is not None:
+                    lag[key] = lag.get(key, 0) + value
+        return lag
+
+    def _sample_lag(self):
+        while not self._stopped.wait(1):
+            started = time.monotonic()
+            lag = self.published_lag()
+            self.lag_samples.append((started, time.monotonic(), lag))
+
+    def settle(self, brokers):
+        def settled(cluster):
+            return (is_ready(cluster) and condition(cluster, "Progressing")["status"] == "False"
+                    and [b["id"] for b in cluster["status"]["brokers"]] == list(range(brokers)))
+        return self.world.until("clusters", CLUSTER, settled, f"at rest with {brokers} brokers", deadlines.SCALED, NAMESPACE)
+
+    def scale(self, brokers):
+        started = time.monotonic()
+        with StatusWatch(self.cluster) as watch:
+            self.world.kubectl("scale", f"clusters.dohle.dev/{CLUSTER}", "-n", NAMESPACE, f"--replicas={brokers}")
+            self.settle(brokers)
+        watch.check_always_healthy()
+        self.world.note(f"scaled to {brokers} brokers in {time.monotonic() - started:.0f} s")
+
+
+def start_with_the_quickstart(story):
+    world = story.world
+    world.namespace(NAMESPACE)
+    world.apply((ROOT / "manifests/samples/quickstart.yaml").read_text(), NAMESPACE)
+    world.ready("clusters", CLUSTER, deadlines.CLUSTER_READY, NAMESPACE)
+    for topic in TOPICS:
+        world.ready("topics", topic, deadlines.TOPIC_READY, NAMESPACE)
+        world.kcat(story.bootstrap(), "-P", "-t", topic, stdin="first\n" * FIRST_RECORDS)
+        for group in (STOPPED_GROUP, ACTIVE_GROUP):
+            world.admin("consume", topic, group, str(FIRST_RECORDS), bootstrap=story.bootstrap())
+    story.start_clients()
+    story.set_load({**EVEN_LOAD, "orders": 5})
+    eventually(lambda: story.counts()["topics"]["orders"]["read"] > 0, "the consumer reads", deadlines.CHANGE_SEEN)
+    eventually(lambda: len(story.published_lag()) == 2 * len(TOPICS), "the lag is published", deadlines.METRICS_AGREE)
+    story.start_sampling()
+
+
+def scale_out(story):
+    story.scale(3)
+    for topic in (*TOPICS, "__consumer_offsets"):
+        equal({3}, {len(p["isrs"]) for p in story.partitions(topic)}, f"the in-sync replicas of {topic}")
+    equal("True", condition(story.cluster(), "FaultTolerant")["status"], "the condition FaultTolerant")
+    story.scale(5)
+
+
+def rebalance_a_skewed_load(story):
+    """One broker leads two of the six partitions. Both become hot, and two others become cool."""
+    def leaders():
+        return [p["leader"] for p in sorted(story.partitions("clicks"), key=lambda p: p["partition"])]
+    before = leaders()
+    equal(set(range(5)), set(before), "the brokers that lead a partition of clicks")
+    cool = [index for index, leader in enumerate(before) if before.count(leader) == 1][:2]
+    rates = [15 if index in cool else 30 for index in range(len(before))]
+    story.set_load({"clicks": rates, "orders": 1})
+    started = time.monotonic()
+
+    def balanced():
+        traffic = collections.Counter()
+        for leader, rate in zip(leaders(), rates):
+            traffic[leader] += rate
+        mean = sum(rates) / 5
+        return all(abs(traffic[broker] - mean) <= TOLERANCE * mean for broker in range(5))
+    eventually(balanced, "every broker receives the same traffic", 2 * deadlines.SCALED, interval_s=1)
+    story.world.note(f"a load of 2:1:1:0.5:0.5 was balanced after {time.monotonic() - started:.0f} s")
+
+
+def add_partitions_by_autoscaling(story):
+    autoscaling = {"maxPartitions": 8, "targetBytesPerSecondPerPartition": "20k", "keyOrder": "Relaxed"}
+    story.world.patch("topic", "orders", {"autoscaling": autoscaling}, NAMESPACE)
+    story.set_load({**EVEN_LOAD, "orders": 60})
+    story.world.until("topics", "orders", lambda t: t["status"]["partitions"] == 8, "8 partitions", deadlines.SCALED, NAMESPACE)
+    eventually(lambda: story.world.kcat(story.bootstrap(), "-C", "-t", "orders", "-p", "7", "-o", "beginning", "-c", "1", "-e", "-q"),
+               "the producer writes to the new partitions", deadlines.CHANGE_SEEN)
+
+
+def stop_a_broker(story):
+    """Broker 0 once held the only copy of everything."""
+    world = story.world
+    with StatusWatch(story.cluster) as watch:
+        world.dohle("fence", CLUSTER, "0", namespace=NAMESPACE)
+        world.gone("pods", f"{CLUSTER}-broker-0", NAMESPACE)
+        read = story.counts()["topics"]["clicks"]["read"]
+        eventually(lambda: story.counts()["topics"]["clicks"]["read"] > read + 500, "the consumer continues", deadlines.POD_BACK)
+        equal(1, len(world.admin("consume", "clicks", "newcomers", "1", bootstrap=story.bootstrap())), "records that a new group reads")
+        world.dohle("unfence", CLUSTER, "0", namespace=NAMESPACE)
+        story.settle(5)
+    watch.check_always_ready()
+
+
+def every_record_was_read(story):
+    story.set_load({})
+    stopped_at = time.monotonic()
+
+    def complete():
+        counts = story.counts()
+        equal([], counts["errors"], "the producer's errors")
+        check(counts["time"] > stopped_at + 1, "the producer has stopped")
+        for topic, count in counts["topics"].items():
+            equal((count["sent"],) * 2, (count["acknowledged"], count["read"]), f"the acknowledged and the read records of {topic}")
+        return counts["topics"]
+    counts = eventually(complete, "the consumer has read every record", deadlines.SCALED)
+    expected = {(group, topic): counts[topic]["sent"] if group == STOPPED_GROUP else 0 for group in (ACTIVE_GROUP, STOPPED_GROUP) for topic in TOPICS}
+    eventually(lambda: equal(expected, story.published_lag(), "the published lag") or True, "the lag is exact", deadlines.METRICS_AGREE)
+    story.world.note(f"{sum(count['read'] for count in counts.values())} records were produced and read")
+
+
+def lag_was_right_throughout(story):
+    """Every sample must lie between the smallest and the largest true lag of the period in which it was measured."""
+    reports = [json.loads(line) for line in story.clients.lines]
+    samples = list(story.lag_samples)
+    wrong, missing = [], 0
+    for started, ended, lag in samples:
+        early = next((r for r in reversed(reports) if r["time"] <= started - LAG_AGE_S), reports[0])["topics"]
+        late = next((r for r in reports if r["time"] >= ended), reports[-1])["topics"]
+        missing += len(lag) < 2 * len(TOPICS)
+        for (group, topic), published in lag.items():
+            if group == STOPPED_GROUP:
+                least, most = early[topic]["acknowledged"], late[topic]["sent"]
+            else:
+                least, most = early[topic]["acknowledged"] - late[topic]["read"], late[topic]["sent"] + FIRST_RECORDS - early[topic]["committed"]
+            if not least <= published <= most:
+                wrong.append(f"after {started - samples[0][0]:.0f} s, {group} on {topic}: {published:.0f} instead of {least} to {most}")
+    story.world.note(f"{len(samples)} samples of the lag, of which {missing} lacked a group")
+    equal([], wrong[:10], "samples with a wrong lag")
+    # A group has no lag while its coordinator moves to another broker.
+    check(missing <= len(samples) / 10, f"a group was missing from {missing} of {len(samples)} samples")
+
+
+def events_were_few(story):
+    events = [f"{e['reason']}: {e['note']}" for e in story.world.api.list("events", NAMESPACE)
+              if e.get("reportingController", "").startswith("dohle.dev/")]
+    story.world.note(f"the operator emitted {len(events)} events")
+    check(len(events) <= MOST_EVENTS, "too many events:\n" + "\n".join(events))
+
+
+def quickstart_under_load(world):
+    for node in world.lab.nodes:
+        world.kubectl("uncordon", node)
+    story = Story(world)
+    try:
+        for chapter in (start_with_the_quickstart, scale_out, rebalance_a_skewed_load, add_partitions_by_autoscaling, stop_a_broker):
+            chapter(story)
+        story.scale(3)
+        for verdict in (every_record_was_read, lag_was_right_throughout, events_were_few):
+            verdict(story)
+    finally:
+        story.stop()
+        for node in world.lab.nodes[2:]:
+            world.kubectl("cordon", node)
+    world.leave(NAMESPACE)
+
+
+def scenarios(world):
+    world.run("lifecycle_quickstart_under_load", quickstart_under_load)
