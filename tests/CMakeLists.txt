@@ -12,6 +12,9 @@ set_tests_properties(harness PROPERTIES LABELS unit)
 add_test(NAME charts COMMAND ${CMAKE_SOURCE_DIR}/charts/charts_test.py)
 set_tests_properties(charts PROPERTIES LABELS unit)
 
+add_test(NAME crd_coverage COMMAND ${CMAKE_SOURCE_DIR}/tests/crd_coverage/crd_coverage_test.py)
+set_tests_properties(crd_coverage PROPERTIES LABELS unit)
+
 # `fuzzers` builds every fuzz target; fuzzers.txt names them for tests/fuzz/run.
 if(DOHLE_FUZZ)
   get_property(fuzzers GLOBAL PROPERTY DOHLE_FUZZERS)

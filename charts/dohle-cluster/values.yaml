@@ -3,20 +3,23 @@ name: ""
 labels: {}
 annotations: {}
 
-# The Cluster's spec as it is; docs/crd-reference.md has every field.
+# The spec of the Cluster. docs/crd-reference.md describes every field.
+#
+# The chart has no defaults for `brokers` and `storage.volumes`, so that removing them from your values never shrinks
+# a cluster. A new cluster gets one broker with a volume of 10Gi. With spec.autoscaling, `brokers` is only the initial
+# number.
 spec:
-  # Where spec.autoscaling decides: how many it begins with.
-  brokers: 1
+  # brokers: 3
   storage:
-    volumes:
-      - {name: data, size: 10Gi}
+    # volumes:
+    #   - {name: data, size: 10Gi}
     deletionPolicy: Retain
   listeners:
     - {name: internal, port: 9092, type: internal}
 
 # Topics of the Cluster: name -> the Topic's spec without `cluster`. A name that isn't one of Kubernetes' (capitals,
 # underscores) needs another key here and topicName.
-#   orders: {partitions: 3, config: {retention.ms: "86400000"}}
+#   orders: {partitions: 3, config: {retention.ms: 86400000}}
 topics: {}
 
 # The image that `helm test` runs. The tag defaults to the chart's appVersion.

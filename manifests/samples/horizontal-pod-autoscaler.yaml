@@ -1,6 +1,6 @@
 # Kubernetes' own autoscaler over the number of brokers of three-brokers.yaml, by the CPU that they use; it needs metrics-server.
-# From now on it says how many: leave spec.autoscaling of the Cluster unset, and `brokers` out of what you apply. Take it out of what was
-# applied last first (`kubectl apply edit-last-applied clusters.dohle.dev/three-brokers`), or Kubernetes sets it to its default, 1.
+# Leave spec.autoscaling of the Cluster unset, and remove `brokers` from its manifest, because every apply would reset
+# the number. A Cluster without that field keeps its brokers.
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:

@@ -13,7 +13,7 @@ spec:
   listeners:
     - {name: internal, port: 9092, type: internal}
   config:
-    auto.create.topics.enable: "false"
+    auto.create.topics.enable: false
     log.retention.hours: "72"
     num.partitions: "6"
   resources:

@@ -179,21 +179,22 @@ void DescribeSpecAutoscaling(FieldVisitor& v, ClusterAutoscaling& a) {
               a.max_brokers);
   DescribeTargets(v, a);
   v.Integer32({.name = "scaleOutStabilizationSeconds",
-               .doc = "How long the load must require more brokers before the autoscaler adds any.",
+               .doc = "Sets how long the load must require more brokers before the autoscaler adds any.",
                .minimum = 0,
                .maximum = 3600},
               a.out_stabilization_seconds);
   v.Integer32({.name = "scaleInStabilizationSeconds",
-               .doc = "How long fewer brokers must be sufficient before the autoscaler removes any.",
+               .doc = "Sets how long fewer brokers must be sufficient before the autoscaler removes any.",
                .minimum = 0,
                .maximum = 604800},
               a.in_stabilization_seconds);
-  v.Integer32({.name = "cooldownSeconds",
-               .doc = "How long the autoscaler waits after a change before it scales again. It does not wait "
-                      "to add brokers after it has removed some.",
-               .minimum = 0,
-               .maximum = 86400},
-              a.cooldown_seconds);
+  v.Integer32(
+      {.name = "cooldownSeconds",
+       .doc = "Sets how long the autoscaler waits after a change before it scales again. It does not wait "
+              "to add brokers after it has removed some.",
+       .minimum = 0,
+       .maximum = 86400},
+      a.cooldown_seconds);
   v.Boolean({.name = "dryRun",
              .doc = "If true, the autoscaler reports its decisions but does not change `brokers`."},
             a.dry_run);
@@ -262,13 +263,12 @@ void DescribeBalance(FieldVisitor& v, Balance& b) {
                        "broker, to change a replication factor, to satisfy racks and to relieve a full disk.",
                 .accepts_off = true},
                kBalanceModes, b.mode);
-  v.Integer32(
-      {.name = "tolerancePercent",
-       .doc =
-           "How far a broker's replicas, bytes, traffic and leaders may differ from the mean of all brokers.",
-       .minimum = 1,
-       .maximum = 100},
-      b.tolerance_percent);
+  v.Integer32({.name = "tolerancePercent",
+               .doc = "Sets how far a broker's replicas, bytes, traffic and leaders may differ from the mean "
+                      "of all brokers.",
+               .minimum = 1,
+               .maximum = 100},
+              b.tolerance_percent);
   v.Integer32({.name = "maxMovesInFlight",
                .doc = "The largest number of partitions that are copied at the same time.",
                .minimum = 1,
@@ -305,7 +305,7 @@ void DescribeRoll(FieldVisitor& v, Roll& roll) {
             roll.canary);
   v.Integer32(
       {.name = "readyTimeoutSeconds",
-       .doc = "How long a restarted broker may take to become ready before the rolling restart halts.",
+       .doc = "Sets how long a restarted broker may take to become ready before the rolling restart halts.",
        .minimum = 10,
        .maximum = 86400},
       roll.ready_timeout_seconds);
@@ -319,7 +319,7 @@ void DescribeUpgrade(FieldVisitor& v, Upgrade& upgrade) {
            "image. `Keep` keeps the current image. `Follow` restarts the brokers with the new default."},
       kDefaultImages, upgrade.default_image);
   v.Integer32({.name = "soakSeconds",
-               .doc = "How long all brokers must run a new version without problems before the operator "
+               .doc = "Sets how long all brokers must run a new version without problems before the operator "
                       "raises the feature levels, such as `metadata.version`. Until then, you can set "
                       "`image` back to the previous version. With 0, the operator raises the levels at once.",
                .minimum = 0,
@@ -390,7 +390,7 @@ void DescribeSpec(FieldVisitor& v, ClusterSpec& s) {
           [&](FieldVisitor& w) { DescribeProbe(w, s.readiness); });
   DescribeScheduling(v, s);
   v.Integer32({.name = "terminationGracePeriodSeconds",
-               .doc = "How long a broker may take to shut down before it is killed.",
+               .doc = "Sets how long a broker may take to shut down before it is killed.",
                .minimum = 1,
                .maximum = 3600},
               s.termination_grace_period_seconds);
@@ -406,7 +406,7 @@ void DescribeSpec(FieldVisitor& v, ClusterSpec& s) {
            .doc = "Configures the rolling restart that follows a change to the brokers' settings."},
           [&](FieldVisitor& w) { DescribeRoll(w, s.roll); });
   v.Group({.name = "healing",
-           .doc = "Configures how the operator repairs brokers that do not recover by themselves."},
+           .doc = "Configures how the operator repairs brokers that do not recover on their own."},
           [&](FieldVisitor& w) { DescribeHealing(w, s.healing); });
   v.Group({.name = "upgrade", .doc = "Configures how the brokers are upgraded to another version."},
           [&](FieldVisitor& w) { DescribeUpgrade(w, s.upgrade); });

@@ -243,7 +243,7 @@ TEST(DecodeTest, TakesAnyJson) {
 
 TEST(DecodeTest, TheNumberOfFaultsIsBounded) {
   Json volumes = Json::array();
-  for (int i = 0; i < 16; ++i) volumes.push_back({{"name", i}, {"size", i}});
+  for (int i = 0; i < 16; ++i) volumes.push_back({{"name", i}, {"size", true}});
   const Json object = {{"spec", {{"storage", {{"volumes", volumes}}}}}};
   EXPECT_EQ(DecodeClusterSpec(object).faults.size(), kMaxFaults);
 }

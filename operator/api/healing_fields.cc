@@ -17,12 +17,13 @@ void DescribeHealing(FieldVisitor& v, Healing& healing) {
            "out of service, and replaces claims whose volume is unusable if no data is lost by that. With "
            "`Report`, it only describes these steps in `status.plan` and in the condition `Degraded`."},
       kHealingModes, healing.mode);
-  v.Integer32({.name = "replaceAfterSeconds",
-               .doc = "How long the operator waits for a lost or damaged volume to recover. After that time "
-                      "it replaces the claim, and the broker copies its data from the other brokers.",
-               .minimum = 10,
-               .maximum = 604800},
-              healing.replace_after_seconds);
+  v.Integer32(
+      {.name = "replaceAfterSeconds",
+       .doc = "Sets how long the operator waits for a lost or damaged volume to recover. After that time "
+              "it replaces the claim, and the broker copies its data from the other brokers.",
+       .minimum = 10,
+       .maximum = 604800},
+      healing.replace_after_seconds);
 }
 
 }  // namespace dohle::api

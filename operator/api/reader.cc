@@ -55,12 +55,17 @@ bool DepthAtMost(const Json& value, int depth) {
                      [&](const Json& item) { return DepthAtMost(item, depth - 1); });
 }
 
+bool FitsInt64(const Json& value) {
+  if (value.is_number_unsigned()) return value.get<uint64_t>() <= static_cast<uint64_t>(INT64_MAX);
+  return value.is_number_integer();
+}
+
 // Converts a string, number or boolean to a string, so that 3 and "3" mean the same. Returns false for any
 // other value.
 bool ScalarText(const Json& value, std::string& text) {
   if (value.is_string()) {
     text = value.get_ref<const std::string&>();
-  } else if (value.is_boolean() || (value.is_number_integer() && value.get<double>() < 0x1p63)) {
+  } else if (value.is_boolean() || FitsInt64(value)) {
     text = value.dump();
   } else if (value.is_number()) {
     text = FormatConfigNumber(value.get<double>());
@@ -72,18 +77,6 @@ bool ScalarText(const Json& value, std::string& text) {
 
 bool IsOff(const Field& field, const Json& value) {
   return field.accepts_off && (value == Json(false) || value == Json("Off"));
-}
-
-bool ToInt64(const Json& value, int64_t& out) {
-  if (value.is_number_unsigned()) {
-    const auto wide = value.get<uint64_t>();
-    if (wide > static_cast<uint64_t>(INT64_MAX)) return false;
-    out = static_cast<int64_t>(wide);
-    return true;
-  }
-  if (!value.is_number_integer()) return false;
-  out = value.get<int64_t>();
-  return true;
 }
 
 }  // namespace
@@ -125,8 +118,8 @@ void Reader::Boolean(const Field& field, bool& value) {
 void Reader::Integer(const Field& field, int64_t& value, bool& present) {
   const Json* json = Take(field);
   if (json == nullptr) return;
-  int64_t read = 0;
-  if (!ToInt64(*json, read)) return TellType(field, "an integer", *json);
+  if (!FitsInt64(*json)) return TellType(field, "an integer", *json);
+  const auto read = json->get<int64_t>();
   if (field.minimum && read < *field.minimum) {
     return Tell(field, fmt::format("must be at least {}, not {}", *field.minimum, read));
   }

@@ -35,7 +35,7 @@ bool HasDefault(const Json& schema) {
   return false;
 }
 
-// Returns the schema of a string field that also accepts integers and, if the field says so, `false`. Each
+// Returns the schema of a string field that also accepts integers and, with Field::accepts_off, `false`. Each
 // keyword applies only to values of its own type.
 Json StringOrInteger(const Field& field) {
   Json property = {{"pattern", field.form->pattern}, {"minimum", 1}, {"maximum", field.form->max_integer}};

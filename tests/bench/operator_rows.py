@@ -155,7 +155,7 @@ spec:
   brokers: 9
   config: {{queued.max.requests: {requests}}}
   roll: {{maxUnavailable: "{width}"}}
-  balance: {{mode: "Off"}}
+  balance: {{mode: Disabled}}
   storage:
     volumes:
       - {{name: data, size: 1Gi}}

@@ -62,8 +62,8 @@ class World:
 
     # --- the operator
 
-    def start(self):
-        self.operator = Child([executable(), "--local", self.directory, "--plain", "--metrics-port", "0"], self.log)
+    def start(self, *flags):
+        self.operator = Child([executable(), "--local", self.directory, "--plain", "--metrics-port", "0", *flags], self.log)
         self.operator.wait_for(lambda lines: any("metrics and health on" in line for line in lines), "it says that it runs", SOON)
         return self
 

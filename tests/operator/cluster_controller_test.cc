@@ -48,6 +48,12 @@ class ClusterControllerTest : public ClusterWorld, public testing::TestWithParam
     ClusterWorld::StartOperator(kafka_, [this](std::string) { return Tell(version_); });
   }
 
+  // States `brokers`, because the operator would otherwise write the field and so raise the generation.
+  env::Task<void> ApplyCluster(Json spec, Json annotations = Json::object()) {
+    spec.emplace("brokers", 1);
+    return ClusterWorld::ApplyCluster(std::move(spec), std::move(annotations));
+  }
+
   // Pods become ready some time after they are made, and go some time after they are told to.
   env::Task<void> RunPod(Json pod) override {
     if (pods_.insert(k8s::FindString(pod, "metadata.uid")).second) ++started_;

@@ -67,7 +67,9 @@ TEST_P(ControllersTest, TheVoteGoesOverAndBack) {
   ASSERT_TRUE(Ready({0, 1, 2, 1000, 1001, 1002}));
   EXPECT_EQ(kafka_.voters(), (Ids{1000, 1001, 1002}));
   EXPECT_EQ(kafka_.controllers(), (Ids{1000, 1001, 1002}));
-  Ask(3);
+  Ask(3);  // Omitting the field keeps the dedicated controllers.
+  ASSERT_TRUE(Ready({0, 1, 2, 1000, 1001, 1002}));
+  Ask(3, {{"controllers", 3}});
   ASSERT_TRUE(Ready({0, 1, 2}));
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
   EXPECT_EQ(kafka_.controllers(), (Ids{0, 1, 2}));
@@ -85,7 +87,8 @@ TEST_P(ControllersTest, ThroughFaultsAndRestartsFromEverywhere) {
     const auto sort = static_cast<int>(node_.env().random.Below(4));
     controllers = sort == 0 ? 0 : 2 * sort - 1;
     brokers = 1 + static_cast<int>(node_.env().random.Below(5));
-    Ask(brokers, controllers == 0 ? Json::object() : Dedicated(controllers));
+    const Json brokers_vote = {{"controllers", brokers >= 3 ? 3 : 1}};
+    Ask(brokers, controllers == 0 ? brokers_vote : Dedicated(controllers));
     world_.RunFor(absl::Milliseconds(static_cast<int64_t>(node_.env().random.Below(40'000))));
     if (node_.env().random.Below(2) == 0) StartOperator();
     if (round == 2 && !kafka_.registered().empty()) kafka_.CreateTopic("t", 6, 1);

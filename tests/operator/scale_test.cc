@@ -50,6 +50,23 @@ TEST_P(ScaleTest, OutAndInAgain) {
   ExpectNoHarm();
 }
 
+TEST_P(ScaleTest, OmittingTheNumberKeepsTheBrokersThroughFaultsAndRestarts) {
+  StartOperator();
+  Ask(5);
+  ASSERT_TRUE(Ready({0, 1, 2, 3, 4}));
+  Faults(true);
+  Do(ApplyCluster(Json::object()));
+  for (int round = 0; round < 8; ++round) {
+    world_.RunFor(absl::Milliseconds(static_cast<int64_t>(node_.env().random.Below(2'000))));
+    StartOperator();
+    ASSERT_EQ(kafka_.running().size(), 5U);
+  }
+  Faults(false);
+  ASSERT_TRUE(Ready({0, 1, 2, 3, 4}));
+  EXPECT_EQ(k8s::FindInt(Cluster(), "spec.brokers", 0), 5);
+  ExpectNoHarm();
+}
+
 TEST_P(ScaleTest, ThroughFaultsAndRestartsFromEverywhere) {
   Faults(true);
   StartOperator();

@@ -8,11 +8,13 @@ metadata:
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 {{- $spec := .Values.spec }}
-{{- /* With an autoscaler `brokers` is its own, so what runs is applied again. Left out it would be set to its default, and all but one emptied. */}}
+{{- /* The autoscaler owns `brokers`, so the value applies only to a new Cluster. An existing one keeps its number. */}}
 {{- if and $spec.autoscaling (not $spec.autoscaling.dryRun) }}
 {{- $live := lookup "dohle.dev/v1alpha1" "Cluster" .Release.Namespace (include "dohle-cluster.name" .) }}
-{{- $first := max ($spec.brokers | default 1 | int) ($spec.autoscaling.minBrokers | default 1 | int) }}
-{{- $spec = merge (dict "brokers" (dig "spec" "brokers" $first $live | int)) $spec }}
+{{- $initial := and $spec.brokers (max $spec.brokers ($spec.autoscaling.minBrokers | default 1)) }}
+{{- with dig "spec" "brokers" $initial $live }}
+{{- $spec = merge (dict "brokers" (int .)) $spec }}
+{{- end }}
 {{- end }}
 spec: {{- toYaml $spec | nindent 2 }}
 {{- range $name, $spec := .Values.topics }}

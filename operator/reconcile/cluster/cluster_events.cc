@@ -23,8 +23,10 @@ std::vector<ClusterEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus&
   std::vector<ClusterEvent> events;
   if (operation) {
     if (stages_.empty()) began_ms_ = now_ms;
-    if (stages_.insert(operation->reason).second)
-      events.push_back({false, std::string(operation->reason), ProgressMessage(*operation)});
+    if (stages_.insert(operation->reason).second) {
+      const std::string cause = operation->cause.empty() ? "" : fmt::format(" ({})", operation->cause);
+      events.push_back({false, std::string(operation->reason), ProgressMessage(*operation) + cause});
+    }
   }
   const api::Condition& ready = *api::FindCondition(status.conditions, "Ready");
   const bool is_ready = ready.status == "True";

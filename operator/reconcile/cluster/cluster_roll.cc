@@ -29,10 +29,9 @@ PlannedStep Election(const RollPlan& roll, const ClusterResource& cluster) {
   step.action = std::make_shared<const KafkaAction>(ElectPreferredLeaders{roll.leaders_to_return});
   step.shown.action = "ElectLeaders";
   step.shown.object = "Cluster/" + cluster.meta.name.name;
-  step.shown.reason =
-      fmt::format("{} partitions aren't led by their preferred replicas after a restart, such as {}-{}",
-                  roll.leaders_to_return.size(), roll.leaders_to_return.front().first,
-                  roll.leaders_to_return.front().second);
+  step.shown.reason = fmt::format("{} partitions are not led by their preferred replicas, for example {}-{}",
+                                  roll.leaders_to_return.size(), roll.leaders_to_return.front().first,
+                                  roll.leaders_to_return.front().second);
   return step;
 }
 

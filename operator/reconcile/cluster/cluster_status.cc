@@ -63,10 +63,10 @@ std::string HowMany(const ClusterSighting& s) {
   return text;
 }
 
-// Steps that will be taken, now or later: not those that somebody has to clear the way for.
+// Returns true if the operator is in the middle of a change that may take replicas out of sync.
 bool UnderWay(const ClusterSighting& s) {
   return !s.cluster->spec.paused && std::any_of(s.steps.begin(), s.steps.end(), [](const PlannedStep& step) {
-    return !step.far_off && (!step.blocked() || step.awaited);
+    return !step.far_off && !step.background && (!step.blocked() || step.awaited);
   });
 }
 
@@ -179,6 +179,11 @@ Verdict Progressing(const ClusterSighting& s, const std::vector<Verdict>& proble
   }
   if (!AllReady(s)) return {true, kReasonWaiting, HowMany(s) + " are ready."};
   if (Stopped(s)) return WhyStopped(s);
+  // Balancing starts only when the controller has unfenced every broker.
+  if (s.facts_status.ok() && s.facts.brokers.size() < s.pods.size()) {
+    return {true, kReasonWaiting,
+            fmt::format("{} of {} brokers have joined the cluster.", s.facts.brokers.size(), s.pods.size())};
+  }
   if (catches_up) {
     return {true, kReasonCatchingUp,
             fmt::format("The replicas of {} partitions are catching up after a restart.",

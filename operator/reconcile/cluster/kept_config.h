@@ -1,6 +1,6 @@
 // Decides which keys stay in effect after the user has removed them from a Cluster's `config`. A key stays
 // only if its default would reduce retention or replication. Otherwise, removing a temporary setting such as
-// `log.retention.ms: 1000` would go on deleting records. The functions are pure and may be called on any
+// `log.retention.ms: 1000` would continue to delete records. The functions are pure and may be called on any
 // thread.
 #pragma once
 

@@ -64,13 +64,15 @@ std::optional<Operation> StartOperation(const ClusterSighting& s) {
     if (!pod.ready && (s.starting || is_new)) ids.push_back(pod.broker.value());
   }
   if (ids.empty()) return std::nullopt;
-  return Operation{"StartingBrokers", "Starting " + NamedNodes("broker", ids), std::ssize(ids), "broker"};
+  return Operation{"StartingBrokers", "Starting " + NamedNodes("broker", ids)};
 }
 
 std::optional<Operation> RestartOperation(const ClusterSighting& s) {
   std::vector<int32_t> brokers, controllers;
+  std::string cause;
   for (const PlannedStep& step : s.steps) {
     if (step.restarts == kNoNode) continue;
+    if (cause.empty()) cause = fmt::format("{}: {}", step.shown.object, step.shown.reason);
     (resources::IsDedicated(step.restarts.value()) ? controllers : brokers).push_back(step.restarts.value());
   }
   if (brokers.empty() && controllers.empty()) return std::nullopt;
@@ -78,8 +80,11 @@ std::optional<Operation> RestartOperation(const ClusterSighting& s) {
   std::ranges::sort(controllers);
   const std::string nodes =
       controllers.empty() ? NamedNodes("broker", brokers) : NamedNodes("controller", controllers);
-  return Operation{"RollingRestart", "Restarting " + nodes, std::ssize(brokers) + std::ssize(controllers),
-                   "restart"};
+  return Operation{.reason = "RollingRestart",
+                   .summary = "Restarting " + nodes,
+                   .items_left = std::ssize(brokers) + std::ssize(controllers),
+                   .item = "restart",
+                   .cause = std::move(cause)};
 }
 
 std::optional<Operation> MoveOperation(const ClusterSighting& s) {

@@ -21,6 +21,7 @@ struct Operation {
   int64_t items_left = 0;
   std::string_view item;
   int64_t bytes_left = 0;  // The number of bytes that still have to be copied.
+  std::string cause;       // Says why the operation is needed, unless that is obvious.
   // The time that is left, if it can be estimated. OperationEstimator sets it.
   std::optional<int64_t> estimate_ms;
 };

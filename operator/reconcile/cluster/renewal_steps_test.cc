@@ -58,8 +58,8 @@ TEST_F(RenewalStepsTest, ABrokerIsEmptiedStoppedAndComesBackOnAnotherVolume) {
   topology_.Topic("single", {{1}}).Topic("spread", {{0, 1, 2}});
   EXPECT_EQ(
       Turn(Spec("fast")),
-      R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: its broker gets volumes anew, and is emptied first
-Cordon Broker/1: its volumes are made anew: it gets no new replicas
+      R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: the broker is drained before its volumes are replaced
+Cordon Broker/1: the broker gets no new replicas while its volumes are replaced
 RenewVolumes Broker/1: volume data is of storage class slow and shall be of fast | blocked: it is to be closed to new replicas
 RenewVolumes Broker/2: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
 RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
@@ -74,8 +74,8 @@ RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast
   topology_->partitions[0].replicas = topology_->partitions[0].in_sync = {NodeId(2)};
   EXPECT_EQ(
       Turn(Spec("fast")),
-      R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: nobody misses its broker, and it is stopped to get volumes anew
-StopBroker Pod/quickstart-broker-1: volume data is of storage class slow and shall be of fast, and nobody misses it meanwhile
+      R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: no partition depends on the broker, so it is stopped to replace its volumes
+StopBroker Pod/quickstart-broker-1: volume data is of storage class slow and shall be of fast, and no partition depends on the broker
 RenewVolumes Broker/1: volume data is of storage class slow and shall be of fast | blocked: it is to be stopped
 RenewVolumes Broker/2: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
 RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
@@ -101,7 +101,8 @@ RenewVolumes Broker/2: volume data is of storage class slow and shall be of fast
 RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast | blocked: broker 1 doesn't serve
 )") << "made anew";
   topology_.Broker(1).fenced = false;
-  EXPECT_EQ(Turn(Spec("fast")), R"(Uncordon Broker/1: it stays, and takes replicas
+  EXPECT_EQ(Turn(Spec("fast")),
+            R"(Uncordon Broker/1: the broker stays in the cluster and accepts new replicas again
 RenewVolumes Broker/2: volume data is of storage class slow and shall be of fast | blocked: broker 1 takes no replicas yet
 RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast | blocked: broker 1 takes no replicas yet
 )") << "opened again, and the next one waits until it is filled";
@@ -138,15 +139,16 @@ TEST_F(RenewalStepsTest, IsTakenBackHalfWay) {
   topology_.Topic("spread", {{0, 1, 2}});
   Turn(Spec("fast"));
   topology_.Cordon(1);
-  EXPECT_EQ(Turn(Spec("slow", "20Gi")), R"(Uncordon Broker/1: it stays, and takes replicas
+  EXPECT_EQ(Turn(Spec("slow", "20Gi")),
+            R"(Uncordon Broker/1: the broker stays in the cluster and accepts new replicas again
 )");
 }
 
 TEST_F(RenewalStepsTest, ARaisedSizeIsLeftToTheNewVolume) {
   EXPECT_EQ(
       Turn(Spec("fast", "40Gi")),
-      R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: its broker gets volumes anew, and is emptied first
-Cordon Broker/1: its volumes are made anew: it gets no new replicas
+      R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: the broker is drained before its volumes are replaced
+Cordon Broker/1: the broker gets no new replicas while its volumes are replaced
 RenewVolumes Broker/1: volume data is of storage class slow and shall be of fast | blocked: it is to be closed to new replicas
 RenewVolumes Broker/2: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
 RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first

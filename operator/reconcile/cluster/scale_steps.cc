@@ -59,11 +59,12 @@ class ScalePlanner {
     if (formation_.Leaves(member.id)) {
       if (!broker->cordoned && member.removal == Removal::kDraining)
         Add("Cordon", Named(id),
-            formation_.Renewed(member.id) ? "its volumes are made anew: it gets no new replicas"
-                                          : "it leaves: it gets no new replicas",
+            formation_.Renewed(member.id) ? "the broker gets no new replicas while its volumes are replaced"
+                                          : "the broker is being removed, so it gets no new replicas",
             SetCordon(id, "*"));
     } else if (broker->cordoned) {
-      Add("Uncordon", Named(id), "it stays, and takes replicas", SetCordon(id, std::nullopt));
+      Add("Uncordon", Named(id), "the broker stays in the cluster and accepts new replicas again",
+          SetCordon(id, std::nullopt));
     }
   }
 
@@ -114,8 +115,9 @@ class ScalePlanner {
         Add("RemoveVoter", Named(change.id), change.reason, RemoveVoter{change.id, change.directory});
         return;
       case VoterChange::Kind::kWait: {
-        PlannedStep& wait = Add("ChangeVoters", Named(change.id), "the quorum's voters aren't as wanted",
-                                RemoveVoter{change.id, change.directory});
+        PlannedStep& wait =
+            Add("ChangeVoters", Named(change.id), "the voters of the metadata quorum have to change",
+                RemoveVoter{change.id, change.directory});
         wait.shown.blocked_by = change.reason;
         wait.awaited = true;
         return;
@@ -133,7 +135,7 @@ class ScalePlanner {
       return pod.broker == NodeId(member.id) && !pod.name.empty();
     });
     if (has_pod || !broker->fenced || !IsEmpty(topology_, id)) return;
-    Add("Unregister", Named(id), "it is gone for good", UnregisterBroker{id});
+    Add("Unregister", Named(id), "the broker has been drained and stopped", UnregisterBroker{id});
   }
 
   const ClusterResource& cluster_;
@@ -163,19 +165,19 @@ const Member* MemberOfClaim(const Formation& formation, const PlannedStep& claim
 std::string WhyMarked(const Member& member, const Formation& formation) {
   if (formation.Renewed(member.id)) {
     return member.removal == Removal::kStopping
-               ? "nobody misses its broker, and it is stopped to get volumes anew"
-               : "its broker gets volumes anew, and is emptied first";
+               ? "no partition depends on the broker, so it is stopped to replace its volumes"
+               : "the broker is drained before its volumes are replaced";
   }
   switch (member.removal) {
     case Removal::kNone:
       return "its broker stays";
     case Removal::kDraining:
-      return formation.Leaves(member.id) ? "its broker leaves, and is emptied first"
-                                         : "its broker stays after all, and is opened again";
+      return formation.Leaves(member.id) ? "the broker is drained before it is removed"
+                                         : "the removal of the broker was cancelled";
     case Removal::kStopping:
-      return "its broker holds nothing any more, and is stopped";
+      return "the broker has been drained and is being stopped";
     case Removal::kDone:
-      return "its broker is gone for good";
+      return "the claim is marked because its broker has been removed";
   }
   return "";
 }
@@ -208,7 +210,7 @@ std::vector<PlannedStep> PlanClaimRemoval(const ClusterResource& cluster, const 
       step.name = name;
       step.uid = claim->second->meta.uid;
       step.shown = {"DeleteClaim", "PersistentVolumeClaim/" + name.name,
-                    "its broker was emptied and taken away", ""};
+                    "its broker has been removed, and spec.storage.scaleDownPolicy is Delete", ""};
       steps.push_back(std::move(step));
     }
   }
@@ -232,9 +234,9 @@ void Explain(const ClusterResource& cluster, const Formation& formation, std::ve
     } else if (cluster.spec.hibernated) {
       step.shown.reason = "spec.hibernated is set";
     } else if (formation.Renewed(member->id)) {
-      step.shown.reason = formation.renewals.reason + ", and nobody misses it meanwhile";
+      step.shown.reason = formation.renewals.reason + ", and no partition depends on the broker";
     } else {
-      step.shown.reason = "it holds nothing any more and leaves";
+      step.shown.reason = "the broker has been drained and is being removed";
     }
   }
 }

@@ -49,7 +49,7 @@ TEST_F(ScaleStepsTest, NothingWhenAllIsAsAsked) {
 
 TEST_F(ScaleStepsTest, InGoesOneStepAfterTheOther) {
   EXPECT_EQ(Plan(Of(3)),
-            "Cordon Broker/3: it leaves: it gets no new replicas\n"
+            "Cordon Broker/3: the broker is being removed, so it gets no new replicas\n"
             "AddVoter Broker/2: 2 of 3 voters are there\n");
   Mark("draining");
   topology_.Cordon(3);
@@ -80,13 +80,14 @@ TEST_F(ScaleStepsTest, InGoesOneStepAfterTheOther) {
   live_["pods"].erase({"ns", "quickstart-broker-3"});
   EXPECT_EQ(Plan(Of(3)), "") << "it may be about to come back";
   topology_.Fence(3);
-  EXPECT_EQ(Plan(Of(3)), "Unregister Broker/3: it is gone for good\n");
+  EXPECT_EQ(Plan(Of(3)), "Unregister Broker/3: the broker has been drained and stopped\n");
 }
 
 TEST_F(ScaleStepsTest, TakenBackItIsOpenedAgain) {
   Mark("draining");
   topology_.Cordon(3);
-  EXPECT_EQ(Plan(Of(4)), "Uncordon Broker/3: it stays, and takes replicas\n");
+  EXPECT_EQ(Plan(Of(4)),
+            "Uncordon Broker/3: the broker stays in the cluster and accepts new replicas again\n");
 }
 
 TEST_F(ScaleStepsTest, NothingOfTheClusterChangesWhileItSleeps) {
@@ -126,7 +127,8 @@ TEST_F(ScaleStepsTest, StopsTellWhy) {
   Mark("draining");
   topology_ = TestTopology({0, 1, 2, 3}, {0, 1, 2});
   topology_.Cordon(3);
-  EXPECT_EQ(stops(Of(3), {}), "StopBroker Pod/quickstart-broker-3: it holds nothing any more and leaves\n");
+  EXPECT_EQ(stops(Of(3), {}),
+            "StopBroker Pod/quickstart-broker-3: the broker has been drained and is being removed\n");
 }
 
 TEST_F(ScaleStepsTest, ClaimsGoByPolicy) {
@@ -147,7 +149,8 @@ TEST_F(ScaleStepsTest, ClaimsGoByPolicy) {
                                 "ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-3: its "
                                 "broker is gone for good\n");
   EXPECT_EQ(removed(Of(3, R"(,"storage":{"scaleDownPolicy":"Delete"})")),
-            "DeleteClaim PersistentVolumeClaim/data-quickstart-3: its broker was emptied and taken away\n" +
+            "DeleteClaim PersistentVolumeClaim/data-quickstart-3: its broker has been removed, and "
+            "spec.storage.scaleDownPolicy is Delete\n" +
                 budget);
 }
 

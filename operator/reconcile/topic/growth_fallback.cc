@@ -7,14 +7,8 @@
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/group_partition.h"
 #include "lib/kafka/growth_announcement.h"
-#include "lib/kafka/messages/consumer_group_describe_request.h"
-#include "lib/kafka/messages/consumer_group_describe_response.h"
-#include "lib/kafka/messages/consumer_protocol_subscription.h"
-#include "lib/kafka/messages/describe_groups_request.h"
-#include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/offset_commit_request.h"
 #include "lib/kafka/messages/offset_commit_response.h"
-#include "lib/kafka/reader.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -30,7 +24,7 @@ constexpr kafka::VersionRange kStartOffsetCommitVersions{7, 9};
 env::Task<void> GrowthFallback::FindConsumers(CoordinatorShards shards) {
   const kafka::client::GroupListings listings = co_await kafka_.admin.ListGroups();
   lookup_.Update(listings.status);
-  std::vector<std::string> group_ids;
+  std::vector<std::string> group_ids, active_classic, active_consumer;
   for (const kafka::client::GroupListing& group : listings.groups) {
     const int32_t shard = kafka::PartitionForGroup(group.id, shards.count).value();
     if (!shards.selected.contains(shard) || kafka::IsGrowthGroup(group.id)) continue;
@@ -38,14 +32,10 @@ env::Task<void> GrowthFallback::FindConsumers(CoordinatorShards shards) {
     if (absl::EqualsIgnoreCase(group.type, "share")) continue;
     group_ids.push_back(group.id);
     if (group.protocol_type != "consumer" || group.state == "Empty") continue;
-    Status described;
-    if (absl::EqualsIgnoreCase(group.type, "consumer")) {
-      described = co_await FindConsumerSubscriptions(group.id);
-    } else {
-      described = co_await FindClassicSubscriptions(group.id);
-    }
-    if (!absl::IsNotFound(described)) lookup_.Update(described);
+    (absl::EqualsIgnoreCase(group.type, "consumer") ? active_consumer : active_classic).push_back(group.id);
   }
+  RecordSubscriptions(co_await kafka_.admin.DescribeGroups(active_classic));
+  RecordSubscriptions(co_await kafka_.admin.DescribeConsumerGroups(active_consumer));
   const auto offsets = co_await kafka_.admin.FetchOffsets(group_ids);
   for (size_t i = 0; i < group_ids.size(); ++i) {
     if (!offsets[i].ok()) {
@@ -56,47 +46,15 @@ env::Task<void> GrowthFallback::FindConsumers(CoordinatorShards shards) {
   }
 }
 
-env::Task<Status> GrowthFallback::FindClassicSubscriptions(std::string group_id) {
-  kafka::DescribeGroupsRequest request;
-  request.groups.emplace_back(group_id);
-  kafka::client::Route route = kafka::client::Route::Coordinator(group_id);
-  const auto answer = co_await kafka_.client.Call<kafka::DescribeGroupsResponse>(
-      std::move(route), std::move(request), kafka::DescribeGroupsRequest::kVersions);
-  if (!answer.ok()) co_return answer.status();
-  for (const auto& group : answer->message.groups) {
-    if (group.error_code != 0) co_return kafka::client::StatusFromKafka(group.error_code);
-    for (const auto& member : group.members) {
-      // Every version of a subscription starts with the version number and the fields of version 0.
-      kafka::Reader reader(member.member_metadata.view());
-      reader.Int16();
-      kafka::ConsumerProtocolSubscription subscription;
-      if (!Decode(reader, 0, &subscription).ok()) continue;
-      for (const kafka::Text& topic : subscription.topics) {
-        groups_by_topic_[std::string(topic.view())].insert(group_id);
-      }
+void GrowthFallback::RecordSubscriptions(
+    const std::vector<StatusOr<kafka::client::GroupDescription>>& groups) {
+  for (const auto& group : groups) {
+    if (group.ok()) {
+      for (const std::string& topic : group->topics) groups_by_topic_[topic].insert(group->id);
+    } else if (!absl::IsNotFound(group.status())) {
+      lookup_.Update(group.status());
     }
   }
-  co_return OkStatus();
-}
-
-// Groups of the consumer protocol of KIP-848 have their own request.
-env::Task<Status> GrowthFallback::FindConsumerSubscriptions(std::string group_id) {
-  kafka::ConsumerGroupDescribeRequest request;
-  request.group_ids.emplace_back(group_id);
-  kafka::client::Route route = kafka::client::Route::Coordinator(group_id);
-  const auto answer = co_await kafka_.client.Call<kafka::ConsumerGroupDescribeResponse>(
-      std::move(route), std::move(request), kafka::ConsumerGroupDescribeRequest::kVersions);
-  if (!answer.ok()) co_return answer.status();
-  for (const auto& group : answer->message.groups) {
-    if (group.error_code != 0) co_return kafka::client::StatusFromKafka(group.error_code);
-    for (const auto& member : group.members) {
-      // Unlike the list of subscribed names, the assignment also covers subscriptions by pattern.
-      for (const auto& topic : member.target_assignment.topic_partitions) {
-        groups_by_topic_[std::string(topic.topic_name.view())].insert(group_id);
-      }
-    }
-  }
-  co_return OkStatus();
 }
 
 env::Task<GroupsAtRisk> GrowthFallback::CommitStartOffsets(PartitionGrowth growth) {

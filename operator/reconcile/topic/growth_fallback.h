@@ -38,8 +38,7 @@ class GrowthFallback {
   env::Task<GroupsAtRisk> CommitStartOffsets(PartitionGrowth growth);
 
  private:
-  env::Task<Status> FindClassicSubscriptions(std::string group_id);
-  env::Task<Status> FindConsumerSubscriptions(std::string group_id);
+  void RecordSubscriptions(const std::vector<StatusOr<kafka::client::GroupDescription>>& groups);
   env::Task<Status> CommitForGroup(std::string group_id, PartitionGrowth growth);
 
   KafkaClient& kafka_;

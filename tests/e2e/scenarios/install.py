@@ -34,7 +34,7 @@ def values_are_checked(world):
         code, _, err = run(["helm", "template", "x", CHART, *bad], check=False)
         check(code != 0, f"helm template took {bad}")
         contains(err, place, f"the refusal of {bad}")
-    for bad in ("spec.brokerz=3", "topics.orders.partition=3", "topics.orders.cluster=other"):
+    for bad in ("spec.brokerz=3", "topics.orders.partition=3", "topics.orders.cluster=other", "spec.config.log.retention.ms=1"):
         code, _, _ = run(["helm", "template", "x", CLUSTER_CHART, "--set", bad], check=False)
         check(code != 0, f"helm template took {bad}")
 

@@ -147,7 +147,7 @@ def over_and_back(world):
     world.write("over.yaml", topic("over", partitions=3, replicas=3))
     world.ready("Topic", "over", LONG)
     producer = Producer(world, "over")
-    world.write("cluster.yaml", world.cluster(brokers=3))
+    world.write("cluster.yaml", world.cluster(brokers=3, controllers=3))
     _votes(world, [], timeout_s=2 * LONG)
     eventually(lambda: not [p for p in world.objects("Pod") if "controller" in p["metadata"]["name"]], "no controller is left", LONG)
     world.write("after-back.yaml", topic("after-back", partitions=2, replicas=3))

@@ -9,6 +9,8 @@ from harness.process import run as run_process
 from harness.scenario import check, contains, equal, eventually
 from world import topic
 
+from . import growth
+
 
 ALONE = {"default.replication.factor": "1", "min.insync.replicas": "1", "offsets.topic.replication.factor": "1"}
 
@@ -71,11 +73,12 @@ def run(session):
     started = []
     try:
         for kind in ("dohle", "apache"):
-            if session.parts and not any(part in f"topics_on_{kind}" for part in session.parts):
+            if session.parts and not any(part in f"topics_on_{kind} growth_on_{kind}" for part in session.parts):
                 continue
             started.append(brokers.KINDS[kind](session.directory / kind))
             started[-1].start()
             session.run(f"topics_on_{kind}", topics_on, world, started[-1])
+            session.run(f"growth_on_{kind}", growth.on_external_broker, world, started[-1])
         if not session.parts or any(part in "topics_copied_with_a_throttle" for part in session.parts):
             nodes = {1: (APACHE, BOTH), 2: (APACHE, BROKER)}
             started.append(Cluster(session.directory / "two", nodes, overrides=ALONE))

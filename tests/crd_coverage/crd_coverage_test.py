@@ -1,0 +1,110 @@
+#!/usr/bin/env python3
+"""Checks that fields.txt names an existing scenario for every field of the CRDs. It runs no scenario."""
+
+import ast
+import pathlib
+import sys
+import unittest
+from unittest import mock
+
+sys.dont_write_bytecode = True
+HERE = pathlib.Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+sys.path[:0] = [str(ROOT / "tests/support"), str(ROOT / "tests/e2e")]
+
+import scenarios as e2e  # noqa: E402
+
+CRD_FILES = {"Cluster": "clusters.dohle.dev.yaml", "Topic": "topics.dohle.dev.yaml"}
+
+
+def crd_fields(kind):
+    """Returns the paths of all fields below spec and status, such as "spec.listeners[].port".
+
+    It follows the indentation of what dohle-crd writes, so that the test needs no YAML library."""
+    fields, open_keys = set(), []
+    for line in (ROOT / "manifests/crds" / CRD_FILES[kind]).read_text().splitlines():
+        indent = len(line) - len(line.lstrip())
+        open_keys = [(depth, key) for depth, key in open_keys if depth < indent] + [(indent, line.strip().partition(":")[0])]
+        keys = [key for _, key in open_keys]
+        if "openAPIV3Schema" in keys:
+            path = _field_path(keys[keys.index("openAPIV3Schema") + 1:])
+            if path.startswith(("spec.", "status.")):
+                fields.add(path)
+    return fields
+
+
+def _field_path(keys):
+    """Turns the keys that lead to a schema node into the path of its field. Returns "" if the node is not a field."""
+    path, is_field, keys = "", False, iter(keys)
+    for key in keys:
+        name = next(keys, None) if key == "properties" else None
+        if name is None and key != "items":
+            return ""
+        is_field = name is not None
+        path += f".{name}" if is_field else "[]"
+    return path.lstrip(".") if is_field else ""
+
+
+def local_scenarios():
+    """Returns the names that tests/local passes to session.run().
+
+    The groups start brokers before they name their scenarios, so the names are taken from the source. A placeholder of an
+    f-string stands for any constant or function name of the same module."""
+    names = set()
+    for source in (ROOT / "tests/local/scenarios").glob("*.py"):
+        nodes = list(ast.walk(ast.parse(source.read_text())))
+        constants = {str(node.value) for node in nodes if isinstance(node, ast.Constant) and str(node.value).isalnum()}
+        constants |= {node.name for node in nodes if isinstance(node, ast.FunctionDef)}
+        for call in nodes:
+            if isinstance(call, ast.Call) and ast.unparse(call.func) == "session.run":
+                expanded = {""}
+                for part in call.args[0].values if isinstance(call.args[0], ast.JoinedStr) else call.args[:1]:
+                    choices = [part.value] if isinstance(part, ast.Constant) else constants
+                    expanded = {prefix + choice for prefix in expanded for choice in choices}
+                names |= expanded
+    return names
+
+
+def e2e_scenarios():
+    """Returns the names of the scenarios of tests/e2e, by offering the modules a world that only records them."""
+    world = mock.MagicMock(lab=mock.Mock(nodes=["n1", "n2", "n3"]))
+    for module in e2e.MODULES:
+        module.scenarios(world)
+    return {call.args[0] for call in world.run.call_args_list}
+
+
+def read_entries():
+    """Returns a list of (kind, field, scenarios) from fields.txt."""
+    entries, kind = [], None
+    for line in (HERE / "fields.txt").read_text().splitlines():
+        words = line.partition("#")[0].split()
+        if words and words[0].startswith("["):
+            kind = words[0].strip("[]")
+        elif words:
+            entries.append((kind, words[0], words[1:]))
+    return entries
+
+
+class CrdCoverageTest(unittest.TestCase):
+    maxDiff = None
+
+    def setUp(self):
+        self.fields = {(kind, field) for kind in CRD_FILES for field in crd_fields(kind)}
+        self.entries = read_entries()
+
+    def test_every_field_has_a_scenario(self):
+        covered = {(kind, field) for kind, field, scenarios in self.entries if scenarios}
+        self.assertEqual([], sorted(self.fields - covered), "Write a scenario for these fields, and name it in tests/crd_coverage/fields.txt.")
+
+    def test_every_entry_names_a_field(self):
+        listed = {(kind, field) for kind, field, _ in self.entries}
+        self.assertEqual([], sorted(listed - self.fields), "The CRDs do not have these fields. Remove them from tests/crd_coverage/fields.txt.")
+
+    def test_every_named_scenario_exists(self):
+        existing = {f"local:{name}" for name in local_scenarios()} | {f"e2e:{name}" for name in e2e_scenarios()}
+        named = {name for _, _, scenarios in self.entries for name in scenarios}
+        self.assertEqual([], sorted(named - existing), "These scenarios do not exist. Correct them in tests/crd_coverage/fields.txt.")
+
+
+if __name__ == "__main__":
+    unittest.main()

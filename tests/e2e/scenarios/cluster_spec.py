@@ -1,0 +1,119 @@
+"""Checks how a real API server, kubectl and Helm treat unquoted YAML values and omitted fields.
+
+The Clusters are paused, so the operator reports their status but starts no brokers."""
+
+import json
+
+from harness.scenario import check, contains, equal
+from world import ROOT, condition
+
+import deadlines
+
+PLACE = "manifests"
+HEAD = "apiVersion: dohle.dev/v1alpha1\nkind: Cluster\nmetadata: {{name: {name}}}\nspec:\n  paused: true\n"
+LARGE = """\
+  brokers: 5
+  dedicatedControllers: {replicas: 5, storage: {size: 50Gi}}
+  storage: {volumes: [{name: data, size: 100Gi, storageClassName: fast}]}
+  config: {log.retention.hours: 720}
+"""
+UNQUOTED = """\
+  config: {auto.create.topics.enable: false, log.cleaner.min.cleanable.ratio: 0.1, num.partitions: 3}
+  roll: {maxUnavailable: 1}
+  listeners: [{name: internal, advertisedPort: 443}]
+  storage: {volumes: [{name: data, size: 1000000000}], autoGrow: {maxSize: 2e9}}
+  podMetadata: {labels: {shard: 1}, annotations: {prometheus.io/scrape: true}}
+"""
+MODES = {"client-side": [], "server-side": ["--server-side"]}
+
+
+def _apply(world, name, spec, *options):
+    code, out, err = world.kubectl("apply", "-n", PLACE, *options, "-f", "-", stdin=HEAD.format(name=name) + spec, check=False)
+    return code, out + err
+
+
+def _observed(world, name):
+    """Returns the Cluster once the operator has reported on its present spec."""
+    def observed(cluster):
+        return cluster.get("status", {}).get("observedGeneration") == cluster["metadata"]["generation"]
+    cluster = world.until("clusters", name, observed, "the operator has observed the spec", deadlines.CHANGE_SEEN, PLACE)
+    equal("Paused", cluster["status"]["phase"], f"the phase ({condition(cluster, 'Degraded')})")
+    return cluster
+
+
+def _applied(world, name, spec, *options):
+    code, output = _apply(world, name, spec, *options)
+    equal(0, code, f"the exit code of kubectl apply ({output})")
+    return _observed(world, name)
+
+
+def _scale_of(world, name):
+    """Reads the scale subresource, as a HorizontalPodAutoscaler does."""
+    path = f"/apis/dohle.dev/v1alpha1/namespaces/{PLACE}/clusters/{name}/scale"
+    return json.loads(world.kubectl("get", "--raw", path)[1])["spec"]["replicas"]
+
+
+def unquoted_values(world):
+    world.namespace(PLACE)
+    for mode, options in MODES.items():
+        for balance in ("{mode: Off, throttle: Off}", '{mode: "Off", throttle: "Off"}', "{mode: Disabled, throttle: 50000000}"):
+            _applied(world, f"unquoted-{mode}", f"{UNQUOTED}  balance: {balance}\n", *options)
+        topic = ("apiVersion: dohle.dev/v1alpha1\nkind: Topic\nmetadata: {name: unquoted}\nspec:\n  cluster: none\n"
+                 "  config: {preallocate: true, min.cleanable.dirty.ratio: 0.1}\n"
+                 "  autoscaling: {maxPartitions: 4, targetBytesPerSecondPerPartition: 1000000}\n")
+        world.kubectl("apply", "-n", PLACE, *options, "--dry-run=server", "-f", "-", stdin=topic)
+
+
+def invalid_values(world):
+    world.namespace(PLACE)
+    for spec, message in (("config: {log.dirs: /x}", "Use spec.storage.volumes instead."),
+                          ("config: {node.id: 7}", "node.id must not be set"),
+                          ("storage: {volumes: [{name: data, size: 10GB}]}", "must be a size such as 10Gi"),
+                          ("storage: {volumes: [{name: data, size: 0}]}", "size"),
+                          ("balance: {mode: On}", "Disabled"),
+                          ("balance: {throttle: On}", "throttle"),
+                          ("balance: {throttle: fast}", "throttle"),
+                          ("roll: {maxUnavailable: 0}", "maxUnavailable"),
+                          ("listeners: [{name: a, advertisedPort: 70000}]", "advertisedPort")):
+        code, output = _apply(world, "invalid", f"  {spec}\n", "--dry-run=server")
+        check(code != 0, f"the API server accepted {spec}")
+        contains(output, message, f"the error for {spec}")
+
+
+def omitted_fields(world):
+    world.namespace(PLACE)
+    for mode, options in MODES.items():
+        name = f"omitted-{mode}"
+        effective = _applied(world, name, LARGE, *options)["status"]["effective"]
+        for spec in ("  dedicatedControllers: {resources: {requests: {cpu: 100m, memory: 128Mi}}}\n  storage: {volumes: [{name: data}]}\n", ""):
+            equal(effective, _applied(world, name, spec, *options)["status"]["effective"], f"the settings after a {mode} apply")
+            equal(5, _scale_of(world, name), "the replicas of the scale subresource")
+        # The operator has written spec.brokers, but that must not cause a conflict with a later apply.
+        equal(6, _applied(world, name, "  brokers: 6\n", *options)["spec"]["brokers"], "the brokers that are stated again")
+        _applied(world, name, "", *options)
+        world.kubectl("scale", f"clusters.dohle.dev/{name}", "-n", PLACE, "--current-replicas=6", "--replicas=7")
+        equal(7, _applied(world, name, "", *options)["spec"]["brokers"], "the brokers after kubectl scale and another apply")
+
+
+def omitted_values_of_the_chart(world):
+    world.namespace(PLACE)
+    values = world.directory / "cluster-values.yaml"
+
+    def upgrade(spec):
+        values.write_text(f"spec:\n  paused: true\n{spec}")
+        world.helm("upgrade", "--install", "charted", ROOT / "charts/dohle-cluster", "-n", PLACE, "-f", values)
+        return _observed(world, "charted")["status"]["effective"]
+    equal(upgrade(LARGE), upgrade(""), "the settings after the values were removed")
+    equal(5, _scale_of(world, "charted"), "the replicas of the scale subresource")
+    upgrade(f"{UNQUOTED}  balance: {{mode: Off}}\n")
+    # Helm rounds this number, because it reads all numbers as doubles.
+    effective = upgrade("  config: {log.retention.ms: 9223372036854775807}\n")
+    equal({"log.retention.ms": "9223372036854775807"}, effective["config"], "the largest integer")
+    world.leave(PLACE)
+
+
+def scenarios(world):
+    world.run("spec_unquoted_values", unquoted_values)
+    world.run("spec_invalid_values", invalid_values)
+    world.run("spec_omitted_fields", omitted_fields)
+    world.run("spec_omitted_values_of_the_chart", omitted_values_of_the_chart)

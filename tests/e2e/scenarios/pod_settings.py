@@ -1,0 +1,98 @@
+"""The fields of a Cluster that only Kubernetes can prove: scheduling, probes, images, metadata and external listeners."""
+
+import json
+import time
+
+from harness.scenario import check, equal, eventually
+from world import cluster, condition, incarnation, pod_ready
+
+import deadlines
+
+NAME = PLACE = "tailored"
+RESERVED, ROW = "example.com/reserved", "example.com/row"
+NODE_PORT = 30094
+LABELS, ANNOTATIONS = {"team": "payments"}, {"example.com/owner": "payments"}
+RESOURCES = {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"memory": "256Mi"}}
+
+
+def _spec(node):
+    on_node = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]}
+    return {
+        "affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [on_node]}}},
+        "tolerations": [{"key": RESERVED, "operator": "Exists"}],
+        "topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": ROW, "whenUnsatisfiable": "DoNotSchedule"}],
+        "priorityClassName": NAME, "resources": RESOURCES, "imagePullPolicy": "Never", "imagePullSecrets": [{"name": "registry"}],
+        "podMetadata": {"labels": LABELS, "annotations": ANNOTATIONS}, "serviceMetadata": {"labels": LABELS, "annotations": ANNOTATIONS},
+        "readinessProbe": {"periodSeconds": 1, "timeoutSeconds": 1, "failureThreshold": 2},
+        "livenessProbe": {"periodSeconds": 2, "timeoutSeconds": 2, "failureThreshold": 4},
+        "terminationGracePeriodSeconds": 2,
+        "healing": {"mode": "Report"},  # Only the kubelet may restart the broker here.
+        "listeners": [{"name": "internal", "port": 9092, "type": "internal"},
+                      {"name": "external", "port": 9094, "type": "nodePort", "nodePort": NODE_PORT,
+                       "advertisedHost": "{nodeIP}", "advertisedPort": "{nodePort}"},
+                      {"name": "proxied", "port": 9095, "type": "nodePort",
+                       "advertisedHost": "b{id}.{pod}.{podIP}.{cluster}.{namespace}.invalid", "advertisedPort": "1944{id}"}]}
+
+
+def _is_scheduled(world, node):
+    """The Pod needs the label of the spread constraint. Then it runs on the tainted node that its affinity names."""
+    world.until("pods", f"{NAME}-broker-0", lambda p: "topology spread" in (condition(p, "PodScheduled") or {}).get("message", ""),
+                "the spread constraint keeps it from being scheduled", deadlines.CHANGE_SEEN, PLACE)
+    for other in world.lab.nodes:
+        world.kubectl("label", "node", other, "--overwrite", f"{ROW}=a")
+    world.ready("clusters", NAME, deadlines.CLUSTER_READY, PLACE)
+    pod = world.broker_pod(NAME, 0, PLACE)
+    equal((node, 1000), (pod["spec"]["nodeName"], pod["spec"]["priority"]), "the node and the priority of the Pod")
+    container = pod["spec"]["containers"][0]
+    equal(("Never", [{"name": "registry"}]), (container["imagePullPolicy"], pod["spec"]["imagePullSecrets"]), "the pull policy and secrets")
+    equal(RESOURCES, container["resources"], "the resources")
+    for probe in ("readinessProbe", "livenessProbe"):
+        check(_spec(node)[probe].items() <= container[probe].items(), f"the {probe} is {container[probe]}")
+    for resource in (pod, *world.api.list("services", PLACE)):
+        metadata = resource["metadata"]
+        check(LABELS.items() <= metadata["labels"].items() and ANNOTATIONS.items() <= metadata["annotations"].items(), f"the metadata is {metadata}")
+    return pod
+
+
+def _advertises(world, pod):
+    def advertised(listener):
+        return json.loads(world.kcat(world.bootstrap(listener, NAME, PLACE), "-L", "-J"))["brokers"][0]["name"]
+    equal(str(NODE_PORT), world.bootstrap("external", NAME, PLACE).rpartition(":")[2], "the node port of the bootstrap Service")
+    own_port = world.api.get("services", f"{NAME}-external-0", PLACE)["spec"]["ports"][0]["nodePort"]
+    equal(f"{pod['status']['hostIP']}:{own_port}", advertised("external"), "the address of the external listener")
+    equal(f"b0.{NAME}-broker-0.{pod['status']['podIP']}.{NAME}.{PLACE}.invalid:19440", advertised("proxied"), "the address of the proxied listener")
+
+
+def _is_probed(world, pod):
+    """With the default probes and grace period, a hanging broker would be restarted only after 90 seconds."""
+    def current():
+        return world.broker_pod(NAME, 0, PLACE)
+    stopped = time.monotonic()
+    world.signal(pod, "broker", "SIGSTOP")
+    unready = eventually(lambda: not pod_ready(found := current()) and found, "the readiness probe fails", deadlines.CHANGE_SEEN)
+    equal(incarnation(pod), incarnation(unready), "the container when it became unready")
+    back = world.broker_ready(NAME, 0, PLACE, unlike=pod)
+    equal(pod["metadata"]["uid"], back["metadata"]["uid"], "the Pod after the liveness probe has restarted its container")
+    equal(137, back["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"], "the exit code after the grace period")
+    world.note(f"The kubelet restarted the hanging broker after {time.monotonic() - stopped:.1f} s.")
+
+
+def pod_settings(world):
+    node = world.lab.nodes[:2][-1]
+    world.namespace(PLACE)
+    world.kubectl("taint", "node", node, "--overwrite", f"{RESERVED}=yes:NoSchedule")
+    try:
+        world.apply([{"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": NAME}, "value": 1000},
+                     cluster(NAME, **_spec(node))], PLACE)
+        pod = _is_scheduled(world, node)
+        _advertises(world, pod)
+        _is_probed(world, pod)
+    finally:
+        world.kubectl("taint", "node", node, f"{RESERVED}-")
+        world.kubectl("label", "nodes", "--all", f"{ROW}-")
+        world.kubectl("delete", "priorityclass", NAME, "--ignore-not-found")
+    world.leave(PLACE)
+
+
+def scenarios(world):
+    world.run("cluster_pod_settings", pod_settings)
