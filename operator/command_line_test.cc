@@ -55,6 +55,14 @@ TEST(OperatorCommandTest, CommandsTakeTheirWords) {
   EXPECT_EQ(check->check_topics, "a,b");
 }
 
+TEST(OperatorCommandTest, FinalizersAreRemovedOnKubernetesOnly) {
+  const auto command = Parse({"remove-finalizers", "--watch-namespace=team"});
+  ASSERT_TRUE(command.ok());
+  EXPECT_EQ(command->action, Action::kRemoveFinalizers);
+  EXPECT_EQ(command->watch_namespace, "team");
+  EXPECT_FALSE(Parse({"remove-finalizers", "--local", "d"}).ok());
+}
+
 TEST(OperatorCommandTest, MistakesAreToldWithARemedy) {
   for (const std::vector<const char*>& bad :
        std::vector<std::vector<const char*>>{{"--nonsense"},

@@ -20,6 +20,8 @@ spec:
 # Topics of the Cluster: name -> the Topic's spec without `cluster`. A name that isn't one of Kubernetes' (capitals,
 # underscores) needs another key here and topicName.
 #   orders: {partitions: 3, config: {retention.ms: 86400000}}
+# A topic without `replicas` gets the Cluster's default, which is 3 once there are three brokers. Removing an entry deletes
+# the topic and its records, unless the topic was adopted or has `deletionPolicy: Retain`.
 topics: {}
 
 # The image that `helm test` runs. The tag defaults to the chart's appVersion.

@@ -49,7 +49,7 @@ TEST(TopicReplicationTest, WhatCantBeHadIsSaid) {
       Plan("broker 0\nbroker 1 fenced\ntopic t\nt-0 0\n", {{"t", 2}}),
       "no available broker has room for a replica of partition t-0; add a broker or enlarge the volumes");
   EXPECT_EQ(Plan("broker 0\nbroker 1\ntopic t\nt-0 0,1 leader=none isr=1\n", {{"t", 1}}),
-            "t-0 has no leader: replicas are added and dropped when there is one");
+            "the replication factor of partition t-0 cannot change until a leader is elected");
 }
 
 TEST(TopicReplicationTest, WhatIsUnderWayIsTakenFurtherOrBack) {

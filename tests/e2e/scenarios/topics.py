@@ -62,8 +62,8 @@ def config_changes(world):
     world.topic("tuned", config={"retention.ms": "3600000"})
     equal({"retention.ms": "3600000"}, world.admin("describe", "tuned"), "at first")
     pod = world.broker_pod()
-    world.patch("topic", "tuned", {"config": {"retention.ms": "7200000", "cleanup.policy": "compact"}})
-    eventually(lambda: world.admin("describe", "tuned") == {"retention.ms": "7200000", "cleanup.policy": "compact"},
+    world.patch("topic", "tuned", {"config": {"retention.ms": "7200000", "cleanup.policy": "compact,delete"}})
+    eventually(lambda: world.admin("describe", "tuned") == {"retention.ms": "7200000", "cleanup.policy": "compact,delete"},
                "the new configuration on the broker", deadlines.CHANGE_SEEN)
     world.patch("topic", "tuned", {"config": {"cleanup.policy": None}})
     eventually(lambda: world.admin("describe", "tuned") == {"retention.ms": "7200000"}, "one is gone", deadlines.CHANGE_SEEN)

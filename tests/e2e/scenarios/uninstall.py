@@ -53,9 +53,32 @@ def upgraded(world):
     equal(incarnation(broker), incarnation(world.broker_pod()), "the broker's pod")
 
 
+def _finalized_topics(world):
+    return [t["metadata"]["name"] for t in world.api.list("topics") if t["metadata"].get("finalizers")]
+
+
+def _create_tenant(world, name):
+    """Creates a namespace with a Topic of the same name, whose records are in the quickstart's cluster."""
+    world.namespace(name)
+    world.apply([{"apiVersion": "dohle.dev/v1alpha1", "kind": "Topic", "metadata": {"name": name},
+                  "spec": {"bootstrapServers": f"quickstart-bootstrap.{NAMESPACE}.svc:9092"}}], name)
+    world.ready("topics", name, deadlines.TOPIC_READY, name)
+    check(name in _finalized_topics(world), "the Topic has no finalizer")
+    world.produce(name, ["kept"])
+
+
+def _delete_tenant(world, name):
+    """Deletes the namespace while no operator runs. It must disappear, and the records must stay."""
+    equal([], _finalized_topics(world), "Topics with a finalizer")
+    world.kubectl("delete", "namespace", name, f"--timeout={int(deadlines.GONE)}s", timeout_s=deadlines.GONE + 10)
+    equal(["kept"], world.consume(name), "the records of the deleted namespace's topic")
+
+
 def uninstalled(world):
-    """The operator goes, the clusters stay and serve."""
+    """The operator is removed, the clusters keep serving, and namespaces with Topics can be deleted."""
+    _create_tenant(world, "helm-tenant")
     world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{int(deadlines.HELM)}s")
+    _delete_tenant(world, "helm-tenant")
     world.produce("orders", ["still served"])
     check(world.api.get("clusters", "quickstart", NAMESPACE), "the Cluster went with the chart")
     ours = [f"{kind}/{o['metadata']['name']}" for kind in EVERYTHING if kind != "leases" for o in world.api.list(kind)
@@ -63,10 +86,34 @@ def uninstalled(world):
     equal([], ours, "what the chart left")
 
 
+def namespaced_release_uninstalled(world):
+    """A release that may only access one namespace also removes its finalizers."""
+    world.helm("install", "one", CHART, "-n", OPERATOR_NAMESPACE, "--set", f"watch.namespaced=true,watch.namespace={NAMESPACE}", "--wait",
+               "--timeout", f"{int(deadlines.HELM)}s")
+    eventually(lambda: "orders" in _finalized_topics(world), "the new operator adds the finalizer again", deadlines.TOPIC_READY)
+    world.helm("uninstall", "one", "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{int(deadlines.HELM)}s")
+    equal([], _finalized_topics(world), "Topics with a finalizer")
+    check("still served" in world.consume("orders"), "the records are gone")
+
+
+def manifests_uninstalled(world):
+    """The commands of docs/operator.md remove an operator that was installed without Helm."""
+    operator, uninstall = ROOT / "manifests/operator", ROOT / "manifests/uninstall.yaml"
+    world.kubectl("apply", "--server-side", "-k", operator)
+    eventually(lambda: "orders" in _finalized_topics(world), "the new operator adds the finalizer again", deadlines.POD_BACK)
+    _create_tenant(world, "manifests-tenant")
+    world.kubectl("delete", "-k", operator, timeout_s=deadlines.GONE)
+    world.kubectl("apply", "-f", uninstall)
+    world.kubectl("wait", "-n", OPERATOR_NAMESPACE, "--for=condition=Complete", "job/dohle-operator-uninstall",
+                  f"--timeout={int(deadlines.HELM)}s", timeout_s=deadlines.HELM + 10)
+    world.kubectl("delete", "-f", uninstall, timeout_s=deadlines.GONE)
+    _delete_tenant(world, "manifests-tenant")
+
+
 def installed_again(world):
     """It takes up what it finds; then everything is deleted in order, and only the claims stay."""
     before = world.broker_pod()
-    world.helm("install", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{int(deadlines.HELM)}s")
+    world.helm("install", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--create-namespace", "--wait", "--timeout", f"{int(deadlines.HELM)}s")
     world.topic("after-the-return")
     equal(incarnation(before), incarnation(world.broker_pod()), "the broker's pod")
     for kind in ("topics", "clusters"):
@@ -86,4 +133,6 @@ def scenarios(world):
     world.run("chart_upgraded_over_a_lease", upgraded_over_the_operators_lease)
     world.run("chart_upgraded", upgraded)
     world.run("chart_uninstalled", uninstalled)
+    world.run("chart_uninstalled_in_one_namespace", namespaced_release_uninstalled)
+    world.run("chart_uninstalled_and_manifests_too", manifests_uninstalled)
     world.run("chart_installed_again", installed_again)

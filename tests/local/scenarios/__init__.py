@@ -5,6 +5,7 @@ from . import lag
 from . import availability
 from . import growth, promises
 from . import traffic
+from . import topic_defaults, topic_owners
 
 GROUPS = {"availability": availability.run,
           "autoscaling": autoscaling.run, "broker-autoscaling": autoscaling.run_brokers, "lag-autoscaling": autoscaling.run_lag,
@@ -15,5 +16,6 @@ GROUPS = {"availability": availability.run,
           "growth": growth.run, "promises": promises.run, "small-promises": promises.run_small,
           "traffic-one-replica": traffic.run_one_replica, "traffic-leaders-only": traffic.run_leaders_only,
           "traffic-five-brokers": traffic.run_five_brokers,
+          "topic-defaults": topic_defaults.run, "topic-owners": topic_owners.run,
           "lag": metrics.run_lag, "throughput": metrics.run_throughput, "external": external.run, "upgrades": upgrades.run,
           "volumes": volumes.run}

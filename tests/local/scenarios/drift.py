@@ -45,7 +45,7 @@ def config_changes(world, tools):
     world.ready("Topic", "tuned")
     equal({"retention.ms": "3600000"}, tools.config("tuned"), "at first")
     pid = world.broker_pid()
-    both = {"retention.ms": "7200000", "cleanup.policy": "compact"}
+    both = {"retention.ms": "7200000", "cleanup.policy": "compact,delete"}
     world.write("tuned.yaml", topic("tuned", config=both))
     eventually(lambda: tools.config("tuned") == both, "the new configuration on the broker")
     world.write("tuned.yaml", topic("tuned", config={"retention.ms": "7200000"}))

@@ -21,9 +21,11 @@ PROGRAM = os.environ.get("DOHLE_OPERATOR") or pathlib.Path(__file__).resolve().p
 def ready_generation(thing):
     """Returns the generation of a Cluster or Topic that the operator has finished applying, or 0.
 
-    A Cluster is Ready whenever it serves. Only the reason AllBrokersReady says that it also matches its spec."""
+    A Cluster is Ready whenever it serves. Only the reason AllBrokersReady says that it also matches its spec.
+    Likewise, a Topic stays Ready while its replicas change."""
     found = next((c for c in thing.get("status", {}).get("conditions", []) if c["type"] == "Ready"), {})
     finished = found.get("status") == "True" and (thing["kind"] != "Cluster" or found["reason"] == "AllBrokersReady")
+    finished = finished and found["reason"] not in ("ReplicasChanging", "ReplicasBlocked", "WaitingForBrokers")
     return found.get("observedGeneration", 0) if finished else 0
 
 
