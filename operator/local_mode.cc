@@ -94,6 +94,7 @@ env::Task<Status> LocalMode::Start() {
   options.identity = "local";
   options.http = p.options.http;
   options.partition_metrics = p.options.partition_metrics;
+  if (!p.options.broker_image.empty()) options.resources.broker_image = p.options.broker_image;
   options.resources.addressing = resources::Addressing::kPodIp;
   k8s::Client* store = p.store.get();
   options.routes.push_back({"/objects", [store] { return AllObjects(store); }});

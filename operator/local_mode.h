@@ -24,6 +24,7 @@ class LocalMode {
     std::string program_directory;  // where dohle-broker is
     env::Endpoint http;
     bool partition_metrics = true;
+    std::string broker_image;  // The default image of Clusters. If it is empty, the built-in default applies.
   };
 
   // `env` and `launcher` outlive it.

@@ -185,6 +185,7 @@ int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command) {
   options.program_directory = env::ParentPath(env::OwnProgramPath());
   options.http = {"127.0.0.1", command.metrics_port};
   options.partition_metrics = command.partition_metrics;
+  options.broker_image = command.broker_image;
   const bool table = !command.plain && env::StandardOutputIsTerminal();
   if (table) log::SetLevel(log::Level::kError);
   env::PosixProcessLauncher launcher;

@@ -105,7 +105,8 @@ struct Operator::Parts {
         broker_scaler({environment, executor, gated, events, kafka, clusters.clusters(),
                        [this](const k8s::ObjectName& name) { return MetricsPages(ToString(name)); },
                        [this](const k8s::ObjectName& name) { return clusters.BrokerAddress(name); },
-                       [this] { return Leads(); }, [this](const k8s::ObjectName& name) { return clusters.LiveOf(name); }}) {
+                       [this] { return Leads(); },
+                       [this](const k8s::ObjectName& name) { return clusters.LiveOf(name); }}) {
     if (options.lease) {
       election.emplace(client, environment.clock, environment.random, *options.lease, options.identity,
                        runtime::ElectionLimits(), [this](bool leads) {

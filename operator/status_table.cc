@@ -23,7 +23,9 @@ std::string Why(const std::vector<api::Condition>& conditions) {
   if (ready != nullptr && ready->status != "True") return ready->message;
   for (const char* type : {"Progressing", "UnknownConfig", "ConfigKept"}) {
     const api::Condition* condition = api::FindCondition(conditions, type);
-    if (condition != nullptr && condition->status == "True") return condition->message;
+    // Single steps finish too quickly to be read, so only longer operations are shown.
+    if (condition != nullptr && condition->status == "True" && condition->reason != "StepsPending")
+      return condition->message;
   }
   return "";
 }

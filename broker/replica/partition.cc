@@ -5,30 +5,9 @@
 
 #include "broker/replica/rules.h"
 #include "broker/replica/warm_up.h"
-#include "broker/storage/batch_header.h"
 #include "lib/base/log.h"
 
 namespace dohle::replica {
-namespace {
-
-StatusOr<int64_t> ReadBatchTimestamp(storage::Log& log, const storage::ReadOptions& where) {
-  DOHLE_ASSIGN_OR_RETURN(const storage::ReadResult found, log.Read(where));
-  char bytes[storage::kBatchHeaderBytes];
-  if (found.records.length == 0)
-    return MakeStatus(StatusCode::kOutOfRange, "no record at {}", where.offset.value());
-  const env::FileSlice& slice = found.records;
-  DOHLE_ASSIGN_OR_RETURN(const size_t read,
-                         where.may_block ? slice.file->ReadAt(slice.position, bytes, sizeof(bytes))
-                                         : slice.file->ReadAtIfCached(slice.position, bytes, sizeof(bytes)));
-  if (read < sizeof(bytes)) {
-    return MakeStatus(where.may_block ? StatusCode::kDataLoss : StatusCode::kUnavailable,
-                      "only {} bytes of the batch at {}", read, where.offset.value());
-  }
-  const storage::BatchHeader header = storage::DecodeBatchHeader(bytes);
-  return header.log_append_time() ? header.max_timestamp : header.base_timestamp;
-}
-
-}  // namespace
 
 Partition::~Partition() { delete attachment_.load(); }
 
@@ -262,22 +241,6 @@ env::Task<PartitionSummary> Partition::Summarize() {
     future.offset_lag = log_->log_end_offset() - progress.end_offset;
   }
   co_return summary;
-}
-
-env::Task<StatusOr<int64_t>> Partition::BatchTimestamp(Offset offset) {
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  if (!leads()) co_return Refusal();
-  storage::ReadOptions read;
-  read.offset = std::max(offset, log_->log_start_offset());
-  read.upper_bound = high_watermark_;
-  auto look = [&]() { return ReadBatchTimestamp(*log_, read); };
-  read.may_block = false;
-  StatusOr<int64_t> timestamp = look();
-  if (absl::IsUnavailable(timestamp.status())) {
-    read.may_block = true;
-    timestamp = co_await env::RunBlocking<StatusOr<int64_t>>(pool_, look);
-  }
-  co_return timestamp;
 }
 
 const Attachment& Partition::Attach(std::unique_ptr<const Attachment> attachment) {

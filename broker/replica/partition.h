@@ -272,9 +272,6 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // The same for one that reads files: on an I/O thread.
   env::Task<Status> SearchLog(Look look);
   env::Task<PartitionSummary> Summarize();
-  // When the first record was made of the batch that holds `offset`, or of the first one after it if it is
-  // deleted. kOutOfRange at or past the high watermark. Waits for the disk on an I/O thread.
-  env::Task<StatusOr<int64_t>> BatchTimestamp(Offset offset);
 
   // Null until Attach. Any thread; lives as long as the partition.
   const Attachment* attachment() const { return attachment_.load(std::memory_order_acquire); }

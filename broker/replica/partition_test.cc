@@ -120,20 +120,6 @@ env::Task<bool> AppendOne(std::shared_ptr<Partition> partition) {
   co_return appended.ok();
 }
 
-TEST_F(PartitionTest, BatchTimestampIsThatOfTheFirstRecord) {
-  Append({1000});
-  Append({2000, 2500, 2600});
-  Append({3000});
-  EXPECT_EQ(*Run(partition_->BatchTimestamp(Offset(0))), 1000);
-  EXPECT_EQ(*Run(partition_->BatchTimestamp(Offset(1))), 2000);
-  EXPECT_EQ(*Run(partition_->BatchTimestamp(Offset(3))), 2000) << "in the middle of a batch";
-  EXPECT_EQ(*Run(partition_->BatchTimestamp(Offset(4))), 3000);
-  EXPECT_TRUE(absl::IsOutOfRange(Run(partition_->BatchTimestamp(Offset(5))).status()));
-  EXPECT_TRUE(absl::IsOutOfRange(Run(partition_->BatchTimestamp(Offset(6))).status()));
-  ASSERT_TRUE(Run(partition_->DeleteRecordsBefore(Offset(4), absl::ZeroDuration())).ok());
-  EXPECT_EQ(*Run(partition_->BatchTimestamp(Offset(0))), 3000) << "what is deleted is passed over";
-}
-
 // Records that come while somebody begins to wait, on other threads: two readers, one wants both.
 TEST_F(PartitionTest, NoWakeUpIsLost) {
   const uint64_t seed = env::TestSeed();

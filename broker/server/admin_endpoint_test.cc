@@ -29,13 +29,7 @@ class SlowSource : public MetricsSource {
     co_await env::Sleep(absl::Milliseconds(5));
     co_return std::vector<PartitionSample>();
   }
-  env::Task<std::vector<GroupOffsetSample>> CollectGroupOffsets(size_t, size_t) override {
-    co_return std::vector<GroupOffsetSample>();
-  }
-  env::Task<std::vector<GroupSample>> CollectGroups(size_t, size_t) override {
-    co_return std::vector<GroupSample>();
-  }
-  env::Task<GroupCounts> CollectGroupCounts() override { co_return GroupCounts(); }
+  env::Task<GroupsSample> CollectGroups() override { co_return GroupsSample(); }
   env::Task<std::optional<ControllerSample>> CollectController() override { co_return std::nullopt; }
   env::Task<RaftSample> CollectRaft() override { co_return RaftSample(); }
   env::Task<ServerSample> CollectServer() override {

@@ -22,7 +22,6 @@
 #include "broker/server/topic_metrics.h"
 #include "lib/env/env.h"
 #include "lib/kafka/client/member_topics.h"
-#include "lib/kafka/growth_announcement.h"
 
 namespace dohle::server {
 namespace {
@@ -186,7 +185,6 @@ env::Task<GroupsSample> BrokerMetricsSource::CollectGroups() {
   std::vector<kafka::lag::ConsumerGroup> groups;
   coordinator::GroupCoordinator::GroupVisitor visit = [&](PartitionIndex,
                                                           const coordinator::GroupView& view) {
-    if (kafka::IsGrowthGroup(view.group.id())) return;  // These reserved groups consume nothing.
     CountGroup(view, &sample.counts);
     if (!view.group.Is(coordinator::GroupState::kDead)) groups.push_back(ToConsumerGroup(view));
   };

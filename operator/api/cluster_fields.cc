@@ -274,16 +274,17 @@ void DescribeBalance(FieldVisitor& v, Balance& b) {
                .minimum = 1,
                .maximum = 10000},
               b.max_moves_in_flight);
-  v.PlainText({.name = "throttle",
-               .doc = "Limits the bytes per second that each broker sends and receives for replicas that are "
-                      "being copied. `Auto` uses 80% of the part of `networkBytesPerSecond` that the busiest "
-                      "broker leaves free, and at least 20% of that broker's traffic. `Disabled` or `Off` "
-                      "sets no limit. The operator sets the throttle before it moves replicas and removes it "
-                      "afterwards. It does not change a cluster-wide throttle that an administrator has set.",
-               .accepts_off = true,
-               .max_length = 32,
-               .form = &kThrottleForm},
-              b.throttle);
+  v.PlainText(
+      {.name = "throttle",
+       .doc = "Limits the bytes per second that each broker sends and receives for replicas that are "
+              "being copied. `Auto` uses 80% of the part of `networkBytesPerSecond` that the busiest "
+              "broker leaves free, but at least 20% of that broker's traffic and 1 MiB. `Disabled` or `Off` "
+              "sets no limit. The operator sets the throttle before it moves replicas and removes it "
+              "afterwards. It does not change a cluster-wide throttle that an administrator has set.",
+       .accepts_off = true,
+       .max_length = 32,
+       .form = &kThrottleForm},
+      b.throttle);
   v.PlainText({.name = "networkBytesPerSecond",
                .doc = "The capacity of a broker's network in each direction. Only `throttle: Auto` uses it.",
                .max_length = 32,

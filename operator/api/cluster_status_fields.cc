@@ -11,51 +11,60 @@ constexpr std::array<std::string_view, 9> kPhases = {
     "Pending", "Creating", "Ready", "Updating", "Degraded", "Paused", "Hibernated", "Deleting", "Invalid"};
 
 void DescribeBroker(FieldVisitor& v, BrokerStatus& b) {
-  v.Integer32({.name = "id", .doc = "Its number (`node.id`).", .required = true}, b.id);
-  v.PlainText({.name = "pod", .doc = "Its Pod."}, b.pod);
-  v.PlainText({.name = "node", .doc = "The Node that it runs on."}, b.node);
+  v.Integer32({.name = "id", .doc = "The broker's id (`node.id`).", .required = true}, b.id);
+  v.PlainText({.name = "pod", .doc = "The name of the broker's Pod."}, b.pod);
+  v.PlainText({.name = "node", .doc = "The Node on which the broker runs."}, b.node);
   v.PlainText({.name = "version", .doc = "The version of the broker."}, b.version);
-  v.Boolean({.name = "ready", .doc = "Whether it serves clients."}, b.ready);
-  v.Integer64({.name = "leaders", .doc = "Partitions that it leads."}, b.leaders);
-  v.Integer64({.name = "replicas", .doc = "Partitions that it holds."}, b.replicas);
-  v.Integer64({.name = "bytes", .doc = "Bytes that they take on its volumes."}, b.bytes);
+  v.Boolean({.name = "ready", .doc = "True if the broker serves clients."}, b.ready);
+  v.Integer64({.name = "leaders", .doc = "The number of partitions that the broker leads."}, b.leaders);
+  v.Integer64({.name = "replicas", .doc = "The number of replicas on the broker."}, b.replicas);
+  v.Integer64({.name = "bytes", .doc = "The total size of the broker's replicas in bytes."}, b.bytes);
 }
 
 void DescribeListenerStatus(FieldVisitor& v, ListenerStatus& l) {
-  v.PlainText({.name = "name", .doc = "The listener of the spec.", .required = true}, l.name);
-  v.PlainText({.name = "type", .doc = "Its type."}, l.type);
-  v.PlainText({.name = "bootstrap", .doc = "What clients take as `bootstrap.servers`."}, l.bootstrap);
+  v.PlainText({.name = "name", .doc = "The name of the listener in the spec.", .required = true}, l.name);
+  v.PlainText({.name = "type", .doc = "The type of the listener."}, l.type);
+  v.PlainText({.name = "bootstrap", .doc = "The address that clients use as `bootstrap.servers`."},
+              l.bootstrap);
 }
 
 void DescribePlanStep(FieldVisitor& v, PlanStep& step) {
-  v.PlainText({.name = "action", .doc = "What is done, in one word."}, step.action);
-  v.PlainText({.name = "object", .doc = "To what, as `Pod/NAME`."}, step.object);
-  v.PlainText({.name = "reason", .doc = "Why."}, step.reason);
-  v.PlainText({.name = "blockedBy", .doc = "What it waits for, if it does."}, step.blocked_by);
+  v.PlainText({.name = "action", .doc = "The kind of step, such as `RestartBroker`."}, step.action);
+  v.PlainText({.name = "object", .doc = "The object that the step changes, such as `Pod/NAME`."},
+              step.object);
+  v.PlainText({.name = "reason", .doc = "Explains why the step is needed."}, step.reason);
+  v.PlainText(
+      {.name = "blockedBy", .doc = "Explains why the step has to wait. It is absent if the step can run."},
+      step.blocked_by);
 }
 
 void DescribeImageRecord(FieldVisitor& v, ImageRecord& record) {
-  v.PlainText({.name = "image", .doc = "The image.", .required = true}, record.image);
-  v.PlainText({.name = "version", .doc = "The version of its broker."}, record.version);
-  v.Pairs({.name = "levels", .doc = "The highest levels that it serves, by feature."}, record.levels);
+  v.PlainText({.name = "image", .doc = "The name of the image.", .required = true}, record.image);
+  v.PlainText({.name = "version", .doc = "The version of the broker in the image."}, record.version);
+  v.Pairs({.name = "levels", .doc = "The highest level that the image supports for each feature."},
+          record.levels);
 }
 
 void DescribeUpgradeStatus(FieldVisitor& v, UpgradeStatus& u) {
-  v.PlainText({.name = "image", .doc = "The last image that all brokers ran and were ready with."}, u.image);
-  v.PlainText({.name = "version", .doc = "The version that it is."}, u.version);
-  v.Time({.name = "since", .doc = "Since when all brokers run it."}, u.since_ms);
+  v.PlainText({.name = "image", .doc = "The most recent image with which all brokers were ready."}, u.image);
+  v.PlainText({.name = "version", .doc = "The version of the broker in that image."}, u.version);
+  v.Time({.name = "since", .doc = "The time since which all brokers have run that image."}, u.since_ms);
   v.PlainText(
       {.name = "availableImage",
        .doc = "The image that the operator came with, if the brokers run another one and `spec.image` "
               "isn't set."},
       u.available);
   v.Pairs({.name = "levels", .doc = "The feature levels that are in force."}, u.levels);
+  v.PlainText({.name = "levelsOf",
+               .doc = "The version to which the feature levels were last raised. Brokers cannot return to an "
+                      "older version."},
+              u.levels_of);
   v.PlainText(
-      {.name = "levelsOf", .doc = "The version whose levels they are: brokers can't go back before it."},
-      u.levels_of);
-  v.PlainText({.name = "plan", .doc = "The id of the levels that wait to be raised."}, u.plan);
-  v.ListOf({.name = "images", .doc = "The last images that all brokers ran, the present one last."}, u.images,
-           DescribeImageRecord);
+      {.name = "plan", .doc = "The id with which a pending raise of the feature levels can be approved."},
+      u.plan);
+  v.ListOf({.name = "images",
+            .doc = "The most recent images that all brokers have run. The current image comes last."},
+           u.images, DescribeImageRecord);
 }
 
 void DescribeTopicAtRisk(FieldVisitor& v, TopicAtRisk& topic) {
@@ -73,32 +82,38 @@ void DescribeFaultTolerance(FieldVisitor& v, FaultToleranceStatus& status) {
 }
 
 void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
-  v.Integer64({.name = "observedGeneration", .doc = "The generation of the spec that this is about."},
+  v.Integer64({.name = "observedGeneration", .doc = "The generation of the spec that this status describes."},
               s.observed_generation);
-  v.TextChoice({.name = "phase", .doc = "All of it in one word."}, kPhases, s.phase);
+  v.TextChoice({.name = "phase", .doc = "Summarises the conditions in one word."}, kPhases, s.phase);
   DescribeConditions(v, s.conditions);
-  v.Integer32({.name = "replicas", .doc = "Brokers that have a pod."}, s.replicas);
-  v.Integer32({.name = "readyReplicas", .doc = "Brokers that serve clients."}, s.ready_replicas);
-  v.PlainText({.name = "selector", .doc = "The labels of the pods, for the scale subresource."}, s.selector);
+  v.Integer32({.name = "replicas", .doc = "The number of brokers that have a Pod."}, s.replicas);
+  v.Integer32({.name = "readyReplicas", .doc = "The number of brokers that serve clients."},
+              s.ready_replicas);
+  v.PlainText(
+      {.name = "selector", .doc = "The label selector of the broker Pods, for the scale subresource."},
+      s.selector);
   v.PlainText({.name = "clusterId", .doc = "Kafka's id of the cluster."}, s.cluster_id);
-  v.ListOf({.name = "brokers", .doc = "Every broker.", .list_key = "id"}, s.brokers, DescribeBroker);
+  v.ListOf({.name = "brokers", .doc = "Describes each broker.", .list_key = "id"}, s.brokers, DescribeBroker);
   DescribeControllerStatuses(v, s.controllers);
-  v.ListOf({.name = "listeners", .doc = "Where clients connect.", .list_key = "name"}, s.listeners,
-           DescribeListenerStatus);
-  v.Integer64({.name = "offlinePartitions", .doc = "Partitions that have no leader."}, s.offline_partitions);
-  v.Integer64({.name = "underReplicatedPartitions", .doc = "Partitions that lack replicas in sync."},
+  v.ListOf({.name = "listeners", .doc = "The addresses to which clients connect.", .list_key = "name"},
+           s.listeners, DescribeListenerStatus);
+  v.Integer64({.name = "offlinePartitions", .doc = "The number of partitions that have no leader."},
+              s.offline_partitions);
+  v.Integer64({.name = "underReplicatedPartitions",
+               .doc = "The number of partitions with a replica that is out of sync. Replicas that are still "
+                      "being added do not count."},
               s.under_replicated_partitions);
   v.Group({.name = "faultTolerance", .doc = "Reports which topics depend on a single broker."},
           [&](FieldVisitor& w) { DescribeFaultTolerance(w, s.fault_tolerance); });
-  v.ListOf({.name = "plan", .doc = "What the operator will do next, in this order, and why."}, s.plan,
-           DescribePlanStep);
-  v.Group({.name = "balance", .doc = "Plans that even out loads, by id."}, [&](FieldVisitor& w) {
-    w.PlainText({.name = "plan", .doc = "The plan that waits for approval or is being carried out."},
-                s.balance.plan);
-    w.PlainText({.name = "finished", .doc = "The last plan that was approved and carried out."},
-                s.balance.finished);
-  });
-  v.Group({.name = "upgrade", .doc = "What the brokers run."},
+  v.ListOf({.name = "plan", .doc = "The operator's next steps, in order."}, s.plan, DescribePlanStep);
+  v.Group({.name = "balance", .doc = "The ids of balancing plans, for `balance.mode: Approve`."},
+          [&](FieldVisitor& w) {
+            w.PlainText({.name = "plan", .doc = "The plan that waits for approval or is being carried out."},
+                        s.balance.plan);
+            w.PlainText({.name = "finished", .doc = "The last plan that was approved and carried out."},
+                        s.balance.finished);
+          });
+  v.Group({.name = "upgrade", .doc = "Describes the image and the feature levels of the brokers."},
           [&](FieldVisitor& w) { DescribeUpgradeStatus(w, s.upgrade); });
   DescribeAutoscaling(v, s.autoscaling);
   v.Raw({.name = "effective",
@@ -110,7 +125,7 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
 }  // namespace
 
 void Describe(FieldVisitor& visitor, ClusterStatus& status) {
-  visitor.Group({.name = "status", .doc = "What is there. Written by the operator."},
+  visitor.Group({.name = "status", .doc = "The observed state of the Cluster. The operator writes it."},
                 [&](FieldVisitor& v) { DescribeStatus(v, status); });
 }
 

@@ -13,14 +13,18 @@ constexpr std::array<std::string_view, 3> kListenerTypes = {"internal", "nodePor
 constexpr std::array<std::string_view, 3> kConditionStatuses = {"True", "False", "Unknown"};
 
 void DescribeCondition(FieldVisitor& v, Condition& c) {
-  v.PlainText({.name = "type", .doc = "What it is about, as `Ready`.", .required = true}, c.type);
-  v.TextChoice({.name = "status", .doc = "Whether it holds.", .required = true}, kConditionStatuses,
-               c.status);
-  v.PlainText({.name = "reason", .doc = "Why, in one word for programs."}, c.reason);
-  v.PlainText({.name = "message", .doc = "Why, in a sentence, with the remedy if there is one."}, c.message);
-  v.Integer64({.name = "observedGeneration", .doc = "The generation of the object that it speaks of."},
-              c.observed_generation);
-  v.Time({.name = "lastTransitionTime", .doc = "When its status last changed."}, c.last_transition_time_ms);
+  v.PlainText({.name = "type", .doc = "The type of the condition, such as `Ready`.", .required = true},
+              c.type);
+  v.TextChoice({.name = "status", .doc = "Whether the condition is true.", .required = true},
+               kConditionStatuses, c.status);
+  v.PlainText({.name = "reason", .doc = "The reason as one CamelCase word, for use by programs."}, c.reason);
+  v.PlainText({.name = "message", .doc = "An explanation for people, with the remedy if there is one."},
+              c.message);
+  v.Integer64(
+      {.name = "observedGeneration", .doc = "The generation of the spec that the condition describes."},
+      c.observed_generation);
+  v.Time({.name = "lastTransitionTime", .doc = "The time at which the condition's status last changed."},
+         c.last_transition_time_ms);
 }
 
 }  // namespace
@@ -73,21 +77,26 @@ void FieldVisitor::Group(const Field& field, absl::FunctionRef<void(FieldVisitor
 
 void DescribeConditions(FieldVisitor& visitor, std::vector<Condition>& conditions) {
   visitor.ListOf({.name = "conditions",
-                  .doc = "What holds of it, and why: `Ready`, `Progressing`, `Degraded`.",
+                  .doc = "The conditions of the resource, such as `Ready` and `Progressing`.",
                   .list_key = "type"},
                  conditions, DescribeCondition);
 }
 
 void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>& status) {
   visitor.OptionalObject<AutoscalingStatus>(
-      {.name = "autoscaling", .doc = "What `spec.autoscaling` comes to."}, status,
+      {.name = "autoscaling", .doc = "The latest decision of the autoscaler."}, status,
       [](FieldVisitor& v, AutoscalingStatus& s) {
-        v.Integer32({.name = "wanted", .doc = "How many the load asks for."}, s.wanted);
-        v.PlainText({.name = "reason", .doc = "Why, in one word for programs."}, s.reason);
-        v.PlainText({.name = "message", .doc = "Why, in a sentence, with the figures as they were then."},
-                    s.message);
-        v.Time({.name = "since", .doc = "Since when it is so."}, s.since_ms);
-        v.Time({.name = "lastScaleTime", .doc = "When the number was last changed."}, s.scaled_ms);
+        v.Integer32({.name = "wanted", .doc = "The number of brokers or partitions that the load needs."},
+                    s.wanted);
+        v.PlainText({.name = "reason", .doc = "The reason as one CamelCase word, for use by programs."},
+                    s.reason);
+        v.PlainText(
+            {.name = "message", .doc = "An explanation with the measurements at the time of the decision."},
+            s.message);
+        v.Time({.name = "since", .doc = "The time at which the autoscaler first made this decision."},
+               s.since_ms);
+        v.Time({.name = "lastScaleTime", .doc = "The time at which the autoscaler last changed the number."},
+               s.scaled_ms);
       });
 }
 

@@ -102,9 +102,10 @@ const TextForm kNameForm = {
 const TextForm kListenerNameForm = {"^[a-z][a-z0-9]*$",
                                     "must consist of lower case letters and digits, and begin with a letter",
                                     IsListenerName};
+// The rule compares types with `in`, because the API server estimates an unbounded cost for `==` on types.
 const TextForm kSizeForm = {"^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$",
                             "must be a size such as 10Gi or 500M", IsSize, kMaxPlainSize,
-                            "type(self) == type(0) || isQuantity(self)"};
+                            "type(self) in [type(0)] || isQuantity(self)"};
 const TextForm kThrottleForm = {"^(Auto|Disabled|Off|[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?)$",
                                 "must be Auto, Disabled or a rate in bytes per second such as 50M",
                                 IsThrottle, kMaxPlainSize};

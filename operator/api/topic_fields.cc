@@ -139,16 +139,17 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
           s.config);
   v.OptionalEnumChoice(
       {.name = "deletionPolicy",
-       .doc = "What happens to the topic when this resource is deleted. `Delete` deletes the topic with all "
+       .doc = "Selects what happens when this resource is deleted. `Delete` deletes the topic with all "
               "its records, and `Retain` keeps it. If omitted, a topic that this resource created is deleted "
               "and an adopted topic is retained. Removing `Retain` keeps `Retain` in effect. "
               "`status.deletionPolicy` shows the policy in effect."},
       DeletionPolicyNames(), s.deletion_policy);
-  v.EnumChoice({.name = "adoptionPolicy",
-                .doc = "What happens if the topic already exists. `Adopt` manages it from now on, and "
-                       "`Refuse` leaves it unchanged and reports `AdoptionRefused`. If omitted, it is "
-                       "`Adopt`. A topic that another Topic manages is never adopted."},
-               AdoptionPolicyNames(), s.adoption_policy);
+  v.EnumChoice(
+      {.name = "adoptionPolicy",
+       .doc = "Selects what happens if the topic already exists. `Adopt` manages it from now on, and "
+              "`Refuse` leaves it unchanged and reports `AdoptionRefused`. If omitted, it is "
+              "`Adopt`. A topic that another Topic manages is never adopted."},
+      AdoptionPolicyNames(), s.adoption_policy);
   v.OptionalObject({.name = "autoscaling",
                     .doc = "Lets the operator add partitions when the load needs them. The operator never "
                            "removes partitions. If omitted, the topic keeps the partitions that it has.",

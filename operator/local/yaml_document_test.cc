@@ -45,8 +45,8 @@ TEST(YamlDocument, ScalarsMeanWhatTheyMeanToKubectl) {
                                                        {"e3", "\"e3\""},
                                                        {".inf", "\".inf\""},
                                                        {"[a, {b: c}]", "[\"a\",{\"b\":\"c\"}]"},
-                                                       {"08", "8.0"},
-                                                       {"1.", "1.0"}};
+                                                       {"08", "8"},
+                                                       {"1.", "1"}};
   for (const auto& [text, expected] : cases) EXPECT_EQ(k8s::WriteJson(Value(text)), expected) << text;
   EXPECT_EQ(Value("!!binary eA=="), "fault: the tag tag:yaml.org,2002:binary isn't known here");
 }

@@ -28,7 +28,8 @@ def crd_fields(kind):
         keys = [key for _, key in open_keys]
         if "openAPIV3Schema" in keys:
             path = _field_path(keys[keys.index("openAPIV3Schema") + 1:])
-            if path.startswith(("spec.", "status.")):
+            # The schema names keys of spec.config only to forbid them.
+            if path.startswith(("spec.", "status.")) and not path.startswith("spec.config."):
                 fields.add(path)
     return fields
 

@@ -56,7 +56,7 @@ TEST_P(RollTest, TheCanaryStopsIt) {
   const Json degraded = Degraded();
   EXPECT_EQ(degraded["reason"], "RollHalted") << k8s::WriteJson(degraded, 1);
   const std::string message = degraded["message"];
-  EXPECT_EQ(message.find("the restart of brokers has stopped: the canary has failed for "), 0U) << message;
+  EXPECT_EQ(message.find("The rolling restart has halted: the canary has failed for "), 0U) << message;
   EXPECT_NE(message.find("the record is too large"), std::string::npos) << message;
   EXPECT_GE(events_.Count("RollHalted"), 1) << events_.Text();
   const Uids halted = Pods(all);

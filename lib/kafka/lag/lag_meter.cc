@@ -18,7 +18,7 @@ namespace {
 // The budget for reading records from one leader.
 constexpr double kReadBytesPerSecond = 1 << 20;
 constexpr double kMaxBudgetBytes = 16 << 20;
-constexpr int kMaxFetchesPerMeasurement = 64;
+constexpr int kMaxFetchesPerMeasurement = 256;
 constexpr int64_t kMaxFetchBytes = 4 << 20;
 
 // The size of a batch is unknown before it is read. A read therefore starts small, and grows if it returns no

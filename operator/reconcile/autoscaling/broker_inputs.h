@@ -11,13 +11,13 @@
 
 namespace dohle::reconcile::autoscaling {
 
-// Returns the fewest brokers that can hold every topic. Replicas that a reassignment is removing do not count.
-// Internal topics do not count either if their replication factor follows the number of brokers.
+// Returns the fewest brokers that can hold every topic. Replicas that a reassignment is removing do not
+// count. Internal topics do not count either if their replication factor follows the number of brokers.
 int32_t FewestBrokersForTopics(const api::ClusterSpec& spec, const Topology& topology);
 
-// Returns one reading with the used and the total bytes for each broker that reports its volumes. A volume that
-// shares its file system, such as a directory on the node, counts with the bytes of its replicas and the size of
-// its claim. Brokers could not relieve a disk that other programs have filled.
+// Returns one reading with the used and the total bytes for each broker that reports its volumes. A volume
+// that shares its file system, such as a directory on the node, counts with the bytes of its replicas and the
+// size of its claim. Brokers could not relieve a disk that other programs have filled.
 std::vector<BrokerReading> DiskReadings(const ClusterResource& cluster, const LiveObjects& live,
                                         const Topology& topology);
 

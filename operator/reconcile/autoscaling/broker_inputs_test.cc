@@ -20,7 +20,8 @@ TEST(BrokerInputsTest, ASharedFileSystemCountsOnlyWithTheBrokersReplicas) {
   const ClusterResource cluster = TestCluster(R"({"storage":{"volumes":[{"name":"data","size":"10Gi"}]}})");
   Topology topology = TopologyText("broker 0\n").topology;
   LogDirPlace& log_dir = topology.brokers[0].log_dirs.emplace_back();
-  log_dir = {.path = "/volumes/data-quickstart-0/log", .bytes = kGiB, .total_bytes = 500 * kGiB, .free_bytes = kGiB};
+  log_dir = {
+      .path = "/volumes/data-quickstart-0/log", .bytes = kGiB, .total_bytes = 500 * kGiB, .free_bytes = kGiB};
   const auto used_share = [&] {
     const BrokerReading reading = DiskReadings(cluster, AsAsked(cluster), topology).at(0);
     return *reading.disk_used_bytes / *reading.disk_bytes;

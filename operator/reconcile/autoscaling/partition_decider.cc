@@ -52,10 +52,10 @@ std::optional<PartitionDecision> ByBytes(const PartitionLimits& limits, const Pa
     if (found && found->wanted >= wanted) continue;
     found = PartitionDecision{
         true, wanted, std::string(partition_reason::kBytes),
-        fmt::format("producers bring {} for {} now, {} for each of {} partitions; {} is asked for",
-                    PerSecond(thirds->median), Seconds(window_ms),
-                    PerSecond(thirds->median / seen.partitions), seen.partitions,
-                    PerSecond(limits.bytes_per_second))};
+        fmt::format(
+            "Producers have written {} for {}, which is {} for each of {} partitions. The target is {}.",
+            PerSecond(thirds->median), Seconds(window_ms), PerSecond(thirds->median / seen.partitions),
+            seen.partitions, PerSecond(limits.bytes_per_second))};
   }
   return found;
 }
@@ -89,7 +89,7 @@ std::optional<PartitionDecision> ByGroup(const PartitionLimits& limits, const Pa
                                          const GroupLag& group, const PartitionState::Group& before) {
   const LagFigures now = FiguresOf(group, before, limits.lag_seconds);
   const double took_ms = static_cast<double>(std::max<int64_t>(seen.time_ms - before.since_ms, 1));
-  const std::string behind = fmt::format("group {} is {} behind, {} are asked for", group.group,
+  const std::string behind = fmt::format("Consumer group {} is {} behind, and the target is {}.", group.group,
                                          Seconds(static_cast<int64_t>(now.seconds * 1000)),
                                          Seconds(static_cast<int64_t>(limits.lag_seconds * 1000)));
   const auto caught_up = static_cast<double>(before.records - now.records);
@@ -97,23 +97,25 @@ std::optional<PartitionDecision> ByGroup(const PartitionLimits& limits, const Pa
     return std::nullopt;
   }
   if (!group.members) {
-    return Stay(seen, partition_reason::kUnknownConsumers, behind + "; how many consumers it has is unknown");
+    return Stay(seen, partition_reason::kUnknownConsumers,
+                behind + " The number of its consumers is unknown.");
   }
   if (*group.members < seen.partitions) {
     return Stay(
         seen, partition_reason::kFewConsumers,
-        fmt::format("{}; it has {} consumers for {} partitions: add consumers, partitions wouldn't help",
-                    behind, *group.members, seen.partitions));
+        fmt::format(
+            "{} It has {} consumers for {} partitions, so more partitions would not help. Add consumers.",
+            behind, *group.members, seen.partitions));
   }
   if (now.stuck) {
-    return Stay(
-        seen, partition_reason::kStuck,
-        fmt::format("{}; nobody gets on with partition {}: partitions wouldn't help", behind, *now.stuck));
+    return Stay(seen, partition_reason::kStuck,
+                fmt::format("{} It makes no progress on partition {}, so more partitions would not help.",
+                            behind, *now.stuck));
   }
   if (2 * now.behind < seen.partitions) {
     return Stay(seen, partition_reason::kUneven,
-                fmt::format("{}, but with {} of {} partitions only: more wouldn't help", behind, now.behind,
-                            seen.partitions));
+                fmt::format("{} Only {} of {} partitions lag, so more partitions would not help.", behind,
+                            now.behind, seen.partitions));
   }
   const auto consumed = static_cast<double>(now.consumed);
   const double produced = consumed + static_cast<double>(now.records - before.records);
@@ -121,11 +123,11 @@ std::optional<PartitionDecision> ByGroup(const PartitionLimits& limits, const Pa
   // Consumers beyond the partitions are idle: they say how many there are to work.
   wanted = std::max(wanted, static_cast<double>(*group.members));
   wanted = std::min(wanted, kMostGrowthForLag * seen.partitions);
-  return PartitionDecision{
-      true, AtLeastByHalf(seen.partitions, wanted), std::string(partition_reason::kLag),
-      fmt::format("{}; its {} consumers take {:.0f} records/s from {} partitions, {:.0f} records/s come",
-                  behind, *group.members, consumed * 1000 / took_ms, seen.partitions,
-                  produced * 1000 / took_ms)};
+  return PartitionDecision{true, AtLeastByHalf(seen.partitions, wanted), std::string(partition_reason::kLag),
+                           fmt::format("{} Its {} consumers read {:.0f} records/s from {} partitions, and "
+                                       "producers write {:.0f} records/s.",
+                                       behind, *group.members, consumed * 1000 / took_ms, seen.partitions,
+                                       produced * 1000 / took_ms)};
 }
 
 double WorstSeconds(const GroupLag& group) {
@@ -184,27 +186,26 @@ PartitionDecision Bounded(const PartitionLimits& limits, const PartitionObservat
   const auto held = [&](std::string_view why, std::string note) {
     decision.grow = false;
     decision.reason = std::string(why);
-    decision.note += "; " + std::move(note);
+    decision.note += " " + std::move(note);
     return decision;
   };
   if (limits.key_order == api::KeyOrder::kStrict && seen.has_records.value_or(true)) {
-    return held(
-        partition_reason::kKeyOrder,
-        fmt::format("{} partitions would do, but keyOrder is Strict and the topic has had records: set it "
-                    "to Relaxed if no consumer relies on the order of keys",
-                    decision.wanted));
+    return held(partition_reason::kKeyOrder,
+                fmt::format("The load needs {} partitions, but keyOrder is Strict and the topic has received "
+                            "records. Set keyOrder to Relaxed if no consumer relies on the order of keys.",
+                            decision.wanted));
   }
   const bool full = seen.room < limits.most;
   const int32_t most = std::min(limits.most, seen.room);
   if (seen.partitions >= most) {
     if (full) {
-      return held(partition_reason::kRoom,
-                  fmt::format("{} partitions would do, but its brokers hold {} replicas each at "
-                              "most: add brokers",
-                              decision.wanted, kMostReplicasOfBroker));
+      return held(
+          partition_reason::kRoom,
+          fmt::format("The load needs {} partitions, but a broker may hold at most {} replicas. Add brokers.",
+                      decision.wanted, kMostReplicasOfBroker));
     }
-    return held(partition_reason::kMost,
-                fmt::format("{} partitions would do, but maxPartitions is {}", decision.wanted, limits.most));
+    return held(partition_reason::kMost, fmt::format("The load needs {} partitions, but maxPartitions is {}.",
+                                                     decision.wanted, limits.most));
   }
   decision.wanted = std::min(decision.wanted, most);
   return decision;
@@ -219,9 +220,9 @@ PartitionDecision DecideNow(const PartitionLimits& limits, const PartitionObserv
   if (called) return Bounded(limits, seen, *std::move(called));
   if (by_lag) return *std::move(by_lag);
   if (state.bytes.empty() && limits.bytes_per_second > 0) {
-    return Stay(seen, partition_reason::kNoData, "nothing is known of its load yet");
+    return Stay(seen, partition_reason::kNoData, "The load has not been measured yet.");
   }
-  return Stay(seen, partition_reason::kWithin, fmt::format("{} partitions do", seen.partitions));
+  return Stay(seen, partition_reason::kWithin, "The topic has enough partitions for its load.");
 }
 
 // What holds growth up is told steadily, though the load that calls for it comes and goes.
@@ -267,7 +268,7 @@ PartitionDecision DecidePartitions(const PartitionLimits& limits, const Partitio
   state.last_ms = seen.time_ms;
   TakeGroups(limits, seen, state);
   if (state.grown_ms && seen.time_ms - *state.grown_ms < kPauseMs) {
-    return Stay(seen, partition_reason::kWithin, fmt::format("{} partitions do", seen.partitions));
+    return Stay(seen, partition_reason::kWithin, "The topic has enough partitions for its load.");
   }
   PartitionDecision decision = DecideNow(limits, seen, state);
   if (decision.grow) {

@@ -97,7 +97,7 @@ TEST(PartitionDecider, ABurstOfFourTimesTheLoadGetsFourTimesThePartitionsInSecon
   EXPECT_EQ(topic.partitions_, 16);
   EXPECT_LE(topic.growths_[0].time_ms - kMinuteMs, 4 * kSecondMs);
   EXPECT_THAT(topic.growths_[0].note,
-              HasSubstr("16.0 MiB/s for 3 s now, 4.0 MiB/s for each of 4 partitions"));
+              HasSubstr("16.0 MiB/s for 3 s, which is 4.0 MiB/s for each of 4 partitions"));
 }
 
 TEST(PartitionDecider, ASlowSensorTakesThreeLooks) {
@@ -290,7 +290,7 @@ TEST_F(LagTest, AGroupWithAConsumerForEachPartitionThatFallsBehindGetsMore) {
   EXPECT_TRUE(decision.grow) << decision.reason;
   EXPECT_EQ(decision.wanted, 7);  // 4 x 1000 / 600
   EXPECT_THAT(decision.note,
-              HasSubstr("its 4 consumers take 2400 records/s from 4 partitions, 4000 records/s come"));
+              HasSubstr("Its 4 consumers read 2400 records/s from 4 partitions, and producers write 4000"));
 }
 
 TEST_F(LagTest, IdleConsumersGetPartitions) {

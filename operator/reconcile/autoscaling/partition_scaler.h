@@ -49,8 +49,9 @@ class PartitionScaler {
   struct Topic {
     PartitionState state;
     TopicScaling scaling;
-    int64_t asked_ms = 0;      // when scaling.partitions was last set
-    // Whether the topic has ever had a record. It is unset while a leader does not answer, and stays true once set.
+    int64_t asked_ms = 0;  // when scaling.partitions was last set
+    // Whether the topic has ever had a record. It is unset while a leader does not answer, and stays true
+    // once set.
     std::optional<bool> has_records;
   };
   struct Cluster {

@@ -22,7 +22,9 @@ struct BalanceGoals {
   std::vector<NodeId> drained;  // that shall hold none, registered or not
   // Wanted replicas of each partition, of the topics where it may differ from what there is.
   absl::flat_hash_map<std::string, int32_t> replication_factors;
-  MovedReplicas moved;        // these stay for the load's sake (balance_trail.h)
+  MovedReplicas moved;  // these stay for the load's sake (balance_trail.h)
+  // True if the replicas in `moved` may move again for client traffic or to spread leaders.
+  bool moves_settled = false;
   bool only_factors = false;  // nothing but replication factors; loads neither
   bool load = true;           // false: hard goals only: replication factors, racks, emptied brokers, disks
   double tolerance = 0.1;     // how far a broker's load may be from the mean, as a share of it

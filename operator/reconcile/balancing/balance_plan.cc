@@ -55,7 +55,7 @@ void BalanceLoad(const BalanceGoals& goals, Placement& placement) {
   Leadership leadership(placement, aims, goals);
   if (limits.ReplicasOut(placement)) BalanceReplicas(aims, leadership, placement);
   BalanceTraffic(leadership);
-  SpreadLeaders(leadership);
+  SpreadLeaders(aims, goals, placement);
   if (limits.LeadersOut(placement)) BalanceLeaders(aims, leadership, placement);
   if (limits.LeadersOut(placement)) BalanceLeadersByMoves(aims, leadership, placement);
 }

@@ -195,9 +195,10 @@ TEST(BalancePropertyTest, NewBrokersGetTheirShareAndNothingElseMoves) {
         if (!Has(move.from, id) && id.value() < shape.brokers) between_old += bytes;
       }
     }
-    // Topics that stand too thick on old brokers, and loads that weren't even, go between those, too.
+    // Some replicas also move between old brokers, to spread topics and their leaders and to even out
+    // traffic.
     EXPECT_LE(static_cast<double>(plan.bytes - between_old), total * share * (1 + goals.tolerance));
-    EXPECT_LE(static_cast<double>(between_old), total * 0.05);
+    EXPECT_LE(static_cast<double>(between_old), total * 0.08);
     for (const Load load : {Load::kReplicas, Load::kBytes}) {
       const LoadSpread& after = plan.after[static_cast<size_t>(load)];
       // A replica, or one of the biggest, more or less.
@@ -225,9 +226,9 @@ TEST(BalancePropertyTest, EmptyingMovesWhatIsThereAndNothingElse) {
     for (const BalanceMove& move : plan.moves) {
       if (!Has(move.from, goals.drained[0])) others += move.bytes;
     }
-    // Topics may stand too thick on those that are left.
-    EXPECT_LE(others, held / 10);
-    EXPECT_LE(plan.bytes, held + held / 10);
+    // Some other replicas move as well, to spread topics and their leaders over the remaining brokers.
+    EXPECT_LE(others, TotalBytes(topology) / 20);
+    EXPECT_LE(plan.bytes, held + TotalBytes(topology) / 20);
     goals.load = false;
     EXPECT_EQ(MakeBalancePlan(topology, goals).bytes, held);
   });
@@ -316,6 +317,7 @@ TEST(BalancePropertyTest, WavesConvergeWhateverGoesDownInBetween) {
     const MoveLimits limits = {.partitions = 1 + Below(random, 20),
                                .partitions_per_broker = 1 + Below(random, 5)};
     std::optional<NodeId> down;
+    BalanceTrail trail;
     bool done = false;
     for (int turn = 0; turn < 3000 && !done; ++turn) {
       if (turn < 100 && Below(random, 10) == 0) {
@@ -326,9 +328,12 @@ TEST(BalancePropertyTest, WavesConvergeWhateverGoesDownInBetween) {
         running.Fence(*down, false);
         down.reset();
       }
+      trail.See(running.topology(), goals, turn);
+      goals.moved = trail.moved();
       const BalancePlan plan = MakeBalancePlan(running.topology(), goals);
       const BalanceWave wave = NextWave(running.topology(), plan, limits);
       done = turn >= 100 && !down && plan.moves.empty() && wave.under_way == 0;
+      trail.Begin(running.topology(), wave.reassign);
       running.Begin(plan, wave);
       running.Turn();
     }
@@ -406,7 +411,9 @@ TEST(BalancePropertyTest, WhatWasCopiedMayMoveAgainOnceTheBalanceIsOver) {
   EXPECT_EQ(trail.moved().size(), 1U);
   Topology done = text.topology;
   done.partitions[0].adding.clear();
+  EXPECT_FALSE(trail.settled());
   trail.See(done, text.goals, kBalanceTrailKeptMs);
+  EXPECT_TRUE(trail.settled());
   EXPECT_EQ(trail.moved().size(), 1U);
   BalanceGoals others = text.goals;
   others.brokers = {NodeId(0)};

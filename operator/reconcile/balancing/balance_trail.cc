@@ -8,6 +8,7 @@
 
 namespace dohle::reconcile {
 void BalanceTrail::See(const Topology& topology, const BalanceGoals& goals, int64_t now_ms) {
+  seen_ms_ = now_ms;
   const bool over = now_ms - copied_ms_ >= kBalanceTrailKeptMs;
   if (over || brokers_ != goals.brokers || drained_ != goals.drained) moved_.clear();
   brokers_ = goals.brokers;
@@ -34,6 +35,7 @@ void BalanceTrail::Begin(const Topology& topology, const ReassignPartitions& mov
 }
 
 void BalanceTrail::Add(const Topology& topology, const PartitionPlace& place, const Replicas& added) {
+  active_ms_ = seen_ms_;
   Replicas& moved = moved_[{topology.topics[place.topic].name, place.index}];
   for (const NodeId id : added) {
     if (!Has(moved, id)) moved.push_back(id);

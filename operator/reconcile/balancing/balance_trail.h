@@ -14,6 +14,9 @@
 namespace dohle::reconcile {
 
 inline constexpr int64_t kBalanceTrailKeptMs = 3'600'000;
+// A balance has settled when nothing has been copied for this long. The gaps between its waves are much
+// shorter.
+inline constexpr int64_t kBalanceSettledMs = 30'000;
 
 class BalanceTrail {
  public:
@@ -23,12 +26,16 @@ class BalanceTrail {
   // Notes what is about to be copied: it may have arrived before anybody looks again.
   void Begin(const Topology& topology, const ReassignPartitions& moves);
   const MovedReplicas& moved() const { return moved_; }
+  // Returns the value for BalanceGoals::moves_settled as of the last call to See().
+  bool settled() const { return seen_ms_ - active_ms_ >= kBalanceSettledMs; }
 
  private:
   void Add(const Topology& topology, const PartitionPlace& place, const Replicas& added);
 
   std::vector<NodeId> brokers_, drained_;
   MovedReplicas moved_;
+  int64_t seen_ms_ = 0;    // The time of the last call to See().
+  int64_t active_ms_ = 0;  // When a copy was last started or seen.
   int64_t copied_ms_ = 0;  // when something was seen being copied last
 };
 

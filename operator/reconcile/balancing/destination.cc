@@ -32,8 +32,11 @@ std::optional<BrokerIndex> FindBroker(const Placement& placement, const LoadBand
   Seats seats = partition.seats;
   if (seat == seats.size()) seats.push_back(0);
   const int wanted = WantedRacks(placement, seats.size());
+  // The only replica of a partition is also its leader. It goes where the topic has the fewest leaders,
+  // because spreading the leaders later would copy it again.
+  const Placement::TopicCount* counts = seats.size() == 1 ? placement.CountsOf(partition.topic) : nullptr;
   // What is still missing, what has to be copied, how bad it is for the loads: less is better.
-  using Badness = std::tuple<int, int, int, double, double>;
+  using Badness = std::tuple<int, int, int, int, double, double>;
   std::optional<BrokerIndex> best;
   Badness least;
   for (const BrokerIndex b : placement.usable()) {
@@ -48,7 +51,8 @@ std::optional<BrokerIndex> FindBroker(const Placement& placement, const LoadBand
     // Rounded, so that sums in another order make no other choice.
     const double harm = std::round(Harm(placement, bands, p, b) * 1e6);
     const double busy = std::round(bands.Busyness(placement, partition.topic, b) * 1e6);
-    const Badness badness = {std::max(0, wanted - racks), spare ? 0 : 1, held ? 0 : 1, harm, busy};
+    const int leaders = counts == nullptr ? 0 : counts[b].leaders;
+    const Badness badness = {std::max(0, wanted - racks), spare ? 0 : 1, held ? 0 : 1, leaders, harm, busy};
     if (best && badness >= least) continue;
     best = b;
     least = badness;

@@ -8,10 +8,32 @@
 namespace dohle::reconcile {
 namespace {
 
-constexpr size_t kMaxSearchedPartitions = 32;
+constexpr size_t kMaxSearchedPartitions = 24;
+// If the searched partitions carry less than this fraction of the traffic, there are enough small partitions
+// for single transfers to do as well as the search.
+constexpr double kMinSearchedTraffic = 0.9;
 // The search repeats in every reconcile while a cluster cannot be balanced, so it must stay within
 // milliseconds.
-constexpr int64_t kMaxSearchSteps = 200'000;
+constexpr int64_t kMaxSearchSteps = 100'000;
+// Once there is a solution, only this many further steps are spent on finding one with fewer transfers.
+constexpr int64_t kMaxImprovementSteps = 10'000;
+
+absl::Span<const uint32_t> SearchedPartitions(const Leadership& leadership) {
+  return absl::MakeConstSpan(leadership.busy()).subspan(0, kMaxSearchedPartitions);
+}
+
+bool IsWorthSearching(const LeaderSearchGoal& goal, const Leadership& leadership) {
+  const auto traffic_of = [&](absl::Span<const uint32_t> partitions) {
+    double sum = 0;
+    for (const uint32_t p : partitions) sum += leadership.TrafficOf(p)[0] + leadership.TrafficOf(p)[1];
+    return sum;
+  };
+  const absl::Span<const uint32_t> searched = SearchedPartitions(leadership);
+  if (traffic_of(searched) < kMinSearchedTraffic * traffic_of(leadership.busy())) return false;
+  return !goal.spread || std::any_of(searched.begin(), searched.end(), [&](uint32_t p) {
+    return !leadership.IsSpread(leadership.placement().partition(p).topic);
+  });
+}
 
 // Depth-first branch and bound. The searched partitions are taken off their brokers and then placed again,
 // the busiest first. The current leader is always tried first.
@@ -24,8 +46,7 @@ class LeaderSearch {
         deviation_(placement_.brokers().size()),
         incoming_bytes_(placement_.brokers().size()) {
     for (const BrokerIndex b : placement_.usable()) deviation_[b] = leadership.Deviation(b);
-    const size_t count = std::min(leadership.busy().size(), kMaxSearchedPartitions);
-    for (size_t i = 0; i < count; ++i) AddItem(leadership.busy()[i]);
+    for (const uint32_t p : SearchedPartitions(leadership)) AddItem(p);
   }
 
   std::vector<LeaderTransfer> Run() {
@@ -40,7 +61,7 @@ class LeaderSearch {
     uint32_t partition;
     ScaledTraffic traffic;
     std::vector<BrokerIndex> candidates;  // The first one is the current leader.
-    std::vector<int32_t>* leaders;        // Of its topic, by broker. Null if spreading does not apply.
+    std::vector<int32_t>* leaders;        // The topic's leader count on each broker, or null if not spread.
   };
 
   void AddItem(uint32_t p) {
@@ -79,7 +100,7 @@ class LeaderSearch {
     const PlacedPartition& partition = placement_.partition(item.partition);
     if (item.leaders != nullptr && (*item.leaders)[b] > leadership_.SpreadRange(partition.topic).most)
       return false;
-    return !Overloaded(b) && (Contains(partition.seats, b) || placement_.Fits(b, incoming_bytes_[b]));
+    return Contains(partition.seats, b) || placement_.Fits(b, incoming_bytes_[b]);
   }
 
   // Returns whether the partitions that are not placed yet carry enough traffic for the brokers that lack
@@ -107,12 +128,17 @@ class LeaderSearch {
     if (steps_ > kMaxSearchSteps || (best_ && transfers_.size() >= best_->size())) return;
     if (!CanFillAllBrokers()) return;
     if (depth == items_.size()) {
-      if (TopicsAreSpread()) best_ = transfers_;
+      if (!TopicsAreSpread()) return;
+      best_ = transfers_;
+      steps_ = std::max(steps_, kMaxSearchSteps - kMaxImprovementSteps);
       return;
     }
     const Item& item = items_[depth];
     for (const BrokerIndex b : item.candidates) {
       const bool transfers = b != item.candidates[0];
+      const ScaledTraffic& deviation = deviation_[b];
+      if (std::max(deviation[0] + item.traffic[0], deviation[1] + item.traffic[1]) > goal_.deviation)
+        continue;
       Place(item, b, 1);
       if (transfers) transfers_.push_back({item.partition, b});
       if (HasRoom(item, b)) Search(depth + 1);
@@ -137,6 +163,7 @@ class LeaderSearch {
 }  // namespace
 
 bool SearchLeaders(const LeaderSearchGoal& goal, Leadership& leadership) {
+  if (!IsWorthSearching(goal, leadership)) return false;
   const std::vector<LeaderTransfer> transfers = LeaderSearch(goal, leadership).Run();
   for (const LeaderTransfer& transfer : transfers) {
     // The search has checked the disks with its own sums, which may differ in the last digit.

@@ -1,17 +1,20 @@
 #include "operator/reconcile/balancing/leader_spread.h"
 
 #include <algorithm>
+#include <limits>
 #include <optional>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "operator/reconcile/balancing/leader_search.h"
+#include "operator/reconcile/balancing/traffic_goal.h"
 
 namespace dohle::reconcile {
 namespace {
 
 // Limits the time that is spent on exchanges for one topic.
-constexpr size_t kMaxExchangeCandidates = 128;
+constexpr size_t kMaxExchangeCandidates = 64;
 
 // Spreads the leaders of one topic that has more than one partition.
 class TopicSpread {
@@ -41,6 +44,7 @@ class TopicSpread {
  private:
   void TransferLeader(uint32_t p, Copying copying) {
     const Seats& seats = placement_.partition(p).seats;
+    if (counts_[seats[0]].leaders <= leadership_.SpreadRange(topic_).least) return;
     const auto candidates = copying == Copying::kNone ? absl::MakeConstSpan(seats.data(), seats.size())
                                                       : absl::MakeConstSpan(placement_.usable());
     std::optional<BrokerIndex> best;
@@ -113,20 +117,48 @@ class TopicSpread {
   const uint32_t begin_, end_;  // The topic's partitions.
 };
 
-}  // namespace
+uint32_t UnevenTopics(const Leadership& leadership) {
+  uint32_t uneven = 0;
+  for (uint32_t topic = 0; topic < leadership.placement().topics().size(); ++topic) {
+    if (!leadership.IsSpread(topic)) ++uneven;
+  }
+  return uneven;
+}
 
-void SpreadLeaders(Leadership& leadership) {
+// Spreads the topics with steps of which each one keeps the traffic balanced.
+void SpreadStepByStep(Leadership& leadership) {
   const Placement& placement = leadership.placement();
   for (const Copying copying : {Copying::kNone, Copying::kFirstTime, Copying::kAlsoAgain}) {
-    bool spread = true;
     for (uint32_t topic = 0; topic < placement.topics().size(); ++topic) {
-      if (leadership.IsSpread(topic)) continue;
-      TopicSpread(leadership, topic).Run(copying);
-      spread = spread && leadership.IsSpread(topic);
+      if (!leadership.IsSpread(topic)) TopicSpread(leadership, topic).Run(copying);
     }
-    if (spread) return;
-    SearchLeaders({.spread = true, .copying = copying, .reason = MoveReason::kLeaders}, leadership);
+    if (UnevenTopics(leadership) == 0) return;
+    if (copying != Copying::kFirstTime)
+      SearchLeaders({.spread = true, .copying = copying, .reason = MoveReason::kLeaders}, leadership);
   }
+}
+
+}  // namespace
+
+void SpreadLeaders(const LoadBands& bands, const BalanceGoals& goals, Placement& placement) {
+  Leadership current(placement, bands, goals);
+  SpreadStepByStep(current);
+  if (UnevenTopics(current) == 0) return;
+  // Several topics may be uneven in ways that cancel out, so that every single step would unbalance the
+  // traffic. The trial spreads them regardless of traffic, repairs the traffic, and is kept if it ends no
+  // worse.
+  Placement trial = placement;
+  BalanceGoals without_traffic;
+  without_traffic.tolerance = goals.tolerance;
+  without_traffic.moves_settled = goals.moves_settled;
+  without_traffic.negligible_bytes_per_second = std::numeric_limits<double>::infinity();
+  Leadership unconstrained(trial, bands, without_traffic);
+  SpreadStepByStep(unconstrained);
+  Leadership repaired(trial, bands, goals);
+  BalanceTrafficKeepingSpread(repaired);
+  if (UnevenTopics(repaired) < UnevenTopics(current) &&
+      TrafficExcess(repaired) <= TrafficExcess(current) + 1e-9)
+    placement = std::move(trial);
 }
 
 }  // namespace dohle::reconcile

@@ -9,6 +9,6 @@ namespace dohle::reconcile {
 // Changes leaders until each broker leads its share of each topic (Leadership::SpreadRange). It moves
 // replicas only where changing leaders is not enough. A topic stays uneven if spreading it would unbalance
 // the client traffic.
-void SpreadLeaders(Leadership& leadership);
+void SpreadLeaders(const LoadBands& bands, const BalanceGoals& goals, Placement& placement);
 
 }  // namespace dohle::reconcile

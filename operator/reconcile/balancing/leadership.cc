@@ -16,7 +16,7 @@ constexpr std::array<Load, 2> kClientLoads = {Load::kBytesIn, Load::kBytesOut};
 }  // namespace
 
 Leadership::Leadership(Placement& placement, const LoadBands& bands, const BalanceGoals& goals)
-    : placement_(placement), bands_(bands) {
+    : placement_(placement), bands_(bands), moves_settled_(goals.moves_settled) {
   const auto brokers = static_cast<double>(placement.usable().size());
   for (size_t i = 0; i < kClientLoads.size(); ++i) {
     mean_[i] = bands.Total(kClientLoads[i]) / brokers;
@@ -100,6 +100,15 @@ int Leadership::SpreadGainOfExchange(uint32_t p, uint32_t q) const {
   return SpreadGain({p, LeaderOf(q)}) + SpreadGain({q, LeaderOf(p)});
 }
 
+bool Leadership::Allows(const LeaderTransfer& transfer) const {
+  const uint32_t topic = placement_.partition(transfer.partition).topic;
+  if (const Placement::TopicCount* counts = placement_.CountsOf(topic)) {
+    if (counts[LeaderOf(transfer.partition)].leaders <= ranges_[topic].least) return false;
+    if (counts[transfer.to].leaders >= ranges_[topic].most) return false;
+  }
+  return KeepsTraffic({transfer});
+}
+
 std::optional<size_t> Leadership::SeatFor(const LeaderTransfer& transfer, Copying copying) const {
   const uint32_t p = transfer.partition;
   const PlacedPartition& partition = placement_.partition(p);
@@ -107,7 +116,7 @@ std::optional<size_t> Leadership::SeatFor(const LeaderTransfer& transfer, Copyin
   const auto own = std::find(partition.seats.begin(), partition.seats.end(), transfer.to);
   if (own != partition.seats.end()) return static_cast<size_t>(own - partition.seats.begin());
   if (copying == Copying::kNone || !placement_.Fits(transfer.to, partition.bytes)) return std::nullopt;
-  const bool may_move_again = copying == Copying::kAlsoAgain && !placement_.copying();
+  const bool may_move_again = copying == Copying::kAlsoAgain && moves_settled_;
   const int racks = placement_.DistinctRacks(partition.seats);
   std::optional<size_t> best;
   std::tuple<bool, bool, double> best_rank;

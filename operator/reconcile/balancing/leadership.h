@@ -32,7 +32,7 @@ struct LeaderTransfer {
 enum class Copying : uint8_t {
   kNone,       // The new leader must already have a replica.
   kFirstTime,  // A replica may be moved, unless the current balance has moved it before.
-  kAlsoAgain,  // Any replica may be moved, provided that no earlier copy is still in progress.
+  kAlsoAgain,  // Any replica may be moved, provided that BalanceGoals::moves_settled is true.
 };
 
 // A view of a Placement in which all replicas are on usable brokers. Not thread-safe.
@@ -68,10 +68,9 @@ class Leadership {
   // Returns the same for two partitions that exchange their leaders.
   int SpreadGainOfExchange(uint32_t p, uint32_t q) const;
 
-  // Returns whether a goal of lower rank may make this transfer.
-  bool Allows(const LeaderTransfer& transfer) const {
-    return SpreadGain(transfer) >= 0 && KeepsTraffic({transfer});
-  }
+  // Returns whether a goal of lower rank may make this transfer. It may if the transfer keeps the traffic,
+  // and takes neither broker out of the topic's range or further away from it.
+  bool Allows(const LeaderTransfer& transfer) const;
 
   // Returns whether the transfer is possible without losing a rack or filling a disk beyond kDiskLimit.
   bool CanTransfer(const LeaderTransfer& transfer, Copying copying) const {
@@ -86,6 +85,7 @@ class Leadership {
 
   Placement& placement_;
   const LoadBands& bands_;
+  const bool moves_settled_;
   std::array<double, 2> mean_ = {}, unit_ = {};  // Bytes per second, in and out.
   std::vector<uint32_t> busy_;
   std::vector<Range> ranges_;  // Indexed by topic.

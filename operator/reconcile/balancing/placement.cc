@@ -108,7 +108,6 @@ void Placement::AddPartitions(const Topology& topology, const BalanceGoals& goal
     }
     partition.topic = place.topic;
     partition.freedom = FreedomOf(place);
-    copying_ = copying_ || !place.adding.empty();
     if (const auto moved = goals.moved.find({topic.name, place.index}); moved != goals.moved.end()) {
       for (const NodeId id : moved->second) {
         if (index_.contains(id)) partition.arrived.push_back(index_.at(id));

@@ -68,9 +68,6 @@ class Placement {
   // The first of those wanted that isn't registered; kNoNode: all are.
   NodeId awaited() const { return awaited_; }
 
-  // Returns whether the cluster is copying any replica at the moment.
-  bool copying() const { return copying_; }
-
   // `reason` is kept if it is the first. Replaces the broker at a seat; sets all of them; makes a seat first.
   void Move(uint32_t p, size_t seat, BrokerIndex to, MoveReason reason);
   void SetSeats(uint32_t p, const Seats& seats, MoveReason reason);
@@ -133,7 +130,6 @@ class Placement {
   std::vector<BrokerIndex> usable_;
   int racks_ = 0;
   NodeId awaited_ = kNoNode;
-  bool copying_ = false;
   int64_t changes_ = 0;
   std::vector<PlacedPartition> partitions_;
   std::vector<Seats> held_;

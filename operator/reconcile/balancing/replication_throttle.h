@@ -17,11 +17,11 @@
 namespace dohle::reconcile {
 
 struct ThrottleGoals {
-  int64_t bytes_per_second = 0;              // asked for, for each broker; 0: what is to spare
-  int64_t broker_bytes_per_second = 0;       // what a broker's network takes, each way; 0: no throttle
-  double busiest_bytes_per_second = 0;       // what the busiest broker carries besides; 0: idle, or unknown
-  double copied_bytes_per_second = 0;        // what is added meanwhile to what is copied; likewise
-  int64_t set_bytes_per_second = 0;          // that holds now; 0: none
+  int64_t bytes_per_second = 0;         // asked for, for each broker; 0: what is to spare
+  int64_t broker_bytes_per_second = 0;  // what a broker's network takes, each way; 0: no throttle
+  double busiest_bytes_per_second = 0;  // what the busiest broker carries besides; 0: idle, or unknown
+  double copied_bytes_per_second = 0;   // what is added meanwhile to what is copied; likewise
+  int64_t set_bytes_per_second = 0;     // that holds now; 0: none
 };
 
 // Bytes a second for each broker, in and out; 0: no throttle. What is to spare: four fifths of what the

@@ -19,7 +19,7 @@ constexpr double kNextStepMargin = 0.2;
 // may be noise.
 constexpr double kMinExchangeDifference = 0.1;
 // The number of pairs grows quadratically. With more busy partitions than this, single transfers are enough.
-constexpr size_t kMaxExchangedPartitions = 128;
+constexpr size_t kMaxExchangedPartitions = 64;
 constexpr int kMaxTrafficSweeps = 20;
 // A solution that is barely within the tolerance is accepted only in place of one that is clearly outside.
 constexpr double kBarelyWithin = 0.95;
@@ -37,21 +37,21 @@ class TrafficSteps {
       : leadership_(leadership), placement_(leadership.placement()), copies_(copies), margin_(margin) {}
 
   // Takes steps until none is left. Returns whether it took any.
-  bool Run() {
+  bool Run(bool only_careful = false) {
     bool changed = false;
-    for (int sweep = 0; sweep < kMaxTrafficSweeps && Sweep(); ++sweep) changed = true;
+    for (int sweep = 0; sweep < kMaxTrafficSweeps && Sweep(only_careful); ++sweep) changed = true;
     return changed;
   }
 
  private:
   // Careful steps are tried first. They keep topics spread, move no replica for a second time, and do not
   // move a large partition for a small gain.
-  bool Sweep() {
-    for (const bool careful : {true, false}) {
-      careful_ = careful;
-      if (TransferLeaders() || ExchangeLeaders()) return true;
-    }
-    return false;
+  bool Sweep(bool only_careful) {
+    if (leadership_.WorstDeviation() <= kBalanceAim) return false;
+    careful_ = true;
+    if (TransferLeaders() || ExchangeLeaders()) return true;
+    careful_ = false;
+    return !only_careful && (TransferLeaders() || ExchangeLeaders());
   }
 
   Copying copying() const {
@@ -140,6 +140,19 @@ class TrafficSteps {
 };
 
 }  // namespace
+
+void BalanceTrafficKeepingSpread(Leadership& leadership) {
+  for (const bool copies : {false, true})
+    TrafficSteps(leadership, copies, kNextStepMargin).Run(/*only_careful=*/true);
+}
+
+double TrafficExcess(const Leadership& leadership) {
+  double excess = 0;
+  for (const BrokerIndex b : leadership.placement().usable()) {
+    for (const double deviation : leadership.Deviation(b)) excess += SquaredExcess(deviation);
+  }
+  return excess;
+}
 
 void BalanceTraffic(Leadership& leadership) {
   const double initial_deviation = leadership.WorstDeviation();

@@ -12,4 +12,10 @@ namespace dohle::reconcile {
 // measurement.
 void BalanceTraffic(Leadership& leadership);
 
+// Brings the traffic as close to kBalanceAim as is possible with steps that make no topic less spread.
+void BalanceTrafficKeepingSpread(Leadership& leadership);
+
+// Returns a measure of how far the brokers are outside kBalanceAim. It is 0 if all of them are within it.
+double TrafficExcess(const Leadership& leadership);
+
 }  // namespace dohle::reconcile

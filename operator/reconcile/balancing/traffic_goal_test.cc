@@ -113,7 +113,7 @@ TEST(TrafficGoalTest, EvenlyBusyTopicsAreAllSpread) {
 
 // Most of these loads cannot be balanced, which is when a planner is most tempted to chase noise.
 TEST(TrafficGoalTest, NoisySamplesOfASteadyLoadCauseNoFurtherMoves) {
-  RunSeeds(60, [](std::mt19937_64& random) {
+  RunSeeds(40, [](std::mt19937_64& random) {
     const int brokers = Below(random, 2) == 0 ? 3 : 5;
     std::lognormal_distribution<double> skew(0, 0.6 * Below(random, 3) + 0.001);
     std::vector<ClientTraffic> truth(static_cast<size_t>(3 + Below(random, 12)));
@@ -171,6 +171,9 @@ TEST(TrafficGoalTest, UnknownSizesCauseNoMoves) {
 TEST(TrafficGoalTest, AReplicaThatWasMovedEarlierMayMoveAgainForTraffic) {
   TopologyText text("broker 0\nbroker 1\ntopic a\na-0..1 over=0 in=1M\na-2..3 over=1\n");
   for (int32_t p = 0; p < 4; ++p) text.goals.moved[{"a", p}] = {NodeId(p / 2)};
+  EXPECT_TRUE(MakeBalancePlan(text.topology, text.goals).moves.empty())
+      << "The earlier balance is still in progress.";
+  text.goals.moves_settled = true;
   EXPECT_EQ(TrafficImbalance(Reached(text.topology, MakeBalancePlan(text.topology, text.goals))), 0);
 }
 

@@ -1,12 +1,21 @@
 #include "operator/reconcile/balancing/traffic_history.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace dohle::reconcile {
 namespace {
 
 constexpr float kIgnoredRateChange = 0.03F;
+// Samples that differ from a rate by this fraction announce a change of the rate.
+constexpr double kClearRateChange = 0.2;
+// A change of the rates is large if it amounts to this fraction of all traffic.
+constexpr double kLargeTrafficChange = 0.02;
+// The traffic is pending for at most kMaxRoundsChanging rounds out of kRoundsBetweenChanges. A load that
+// never settles therefore cannot prevent balancing.
+constexpr int64_t kMaxRoundsChanging = 3;
+constexpr int64_t kRoundsBetweenChanges = 7;
 
 bool HasReplicasOnFencedBroker(const Topology& topology) {
   return std::any_of(topology.brokers.begin(), topology.brokers.end(), [&](const BrokerPlace& broker) {
@@ -34,6 +43,14 @@ void SteadyRate::Add(double sample) {
   const bool rose = sorted[count_ - kMajority] > value_ * (1 + kIgnoredRateChange);
   const bool fell = sorted[kMajority - 1] < value_ * (1 - kIgnoredRateChange);
   if (!was_known || rose || fell) value_ = sorted[count_ / 2];
+}
+
+double SteadyRate::ExpectedChange() const {
+  const double value = value_;
+  const double rise = std::min(samples_[0], samples_[1]) - value,
+               fall = value - std::max(samples_[0], samples_[1]);
+  const double change = std::max(rise, fall);
+  return known() && change > kClearRateChange * value ? change : 0;
 }
 
 void TrafficHistory::Track(const Topology& topology) {
@@ -67,20 +84,42 @@ void TrafficHistory::AddRound(const Topology& topology, const std::vector<Traffi
   Track(topology);
   const bool representative = !HasReplicasOnFencedBroker(topology);
   if (representative) ++rounds_;
+  double change = 0;
+  const auto add = [&](SteadyRate& rate, double sample) {
+    const bool known = rate.known();
+    const double before = rate.value();
+    rate.Add(sample);
+    if (known) change += std::abs(rate.value() - before);
+  };
   for (const TrafficSample& sample : samples) {
     const auto topic = topics_.find(sample.topic);
     if (topic == topics_.end() || sample.partition >= std::ssize(topic->second.partitions)) continue;
     Partition& partition = topic->second.partitions[static_cast<size_t>(sample.partition)];
     partition.recent = sample.traffic;
     if (!representative) continue;
-    partition.in.Add(sample.traffic.in_bytes_per_second);
-    partition.out.Add(sample.traffic.out_bytes_per_second);
+    add(partition.in, sample.traffic.in_bytes_per_second);
+    add(partition.out, sample.traffic.out_bytes_per_second);
   }
+  NoteChange(change);
+}
+
+void TrafficHistory::NoteChange(double change) {
+  double total = 0, expected = 0;
+  for (const auto& [name, topic] : topics_) {
+    for (const Partition& partition : topic.partitions) {
+      total += partition.in.value() + partition.out.value();
+      expected += partition.in.ExpectedChange() + partition.out.ExpectedChange();
+    }
+  }
+  const bool recent = change_round_ && rounds_ - *change_round_ < kRoundsBetweenChanges;
+  if (!recent && change > kLargeTrafficChange * total) change_round_ = rounds_;
+  changing_ = change_round_ && rounds_ - *change_round_ < kMaxRoundsChanging &&
+              expected > kLargeTrafficChange * total;
 }
 
 void TrafficHistory::Fill(Topology* topology) {
   Track(*topology);
-  topology->traffic_pending = false;
+  topology->traffic_pending = changing_;
   for (PartitionPlace& place : topology->partitions) {
     const Topic& topic = topics_.at(topology->topics[place.topic].name);
     const Partition& partition = topic.partitions[static_cast<size_t>(place.index)];

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "lib/base/string_map.h"
@@ -27,6 +28,9 @@ class SteadyRate {
   bool known() const { return count_ >= kMajority; }
   // Returns 0 while the rate is unknown.
   double value() const { return value_; }
+  // Returns by how much the value is probably about to change: the distance to the nearer of the last two
+  // samples, if both lie clearly on the same side. Otherwise returns 0.
+  double ExpectedChange() const;
 
  private:
   std::array<float, kWindow> samples_ = {};  // The most recent sample comes first.
@@ -52,6 +56,10 @@ class TrafficHistory {
   // been balanced by their traffic before the operator restarted. Topics that appear later start as idle. A
   // busy topic that gains partitions becomes unknown again, because its traffic is about to be divided
   // differently.
+  //
+  // A partition has no sample in a round in which its leader changes, so its rate follows a change of the
+  // load later than the others. The traffic is also pending during those few rounds. Otherwise the planner
+  // would act on a mixture of old and new rates.
   void Fill(Topology* topology);
 
  private:
@@ -67,9 +75,13 @@ class TrafficHistory {
 
   // Adds the topics and partitions that are new in `topology`, and forgets deleted topics.
   void Track(const Topology& topology);
+  // Updates `changing_` after a round that changed the rates by `change` bytes per second in total.
+  void NoteChange(double change);
 
   StringMap<Topic> topics_;
   int64_t rounds_ = 0;
+  std::optional<int64_t> change_round_;  // The round in which the last large change of the rates began.
+  bool changing_ = false;                // True while some rates have not yet followed that change.
   bool started_ = false;
 };
 

@@ -88,6 +88,19 @@ TEST_F(TrafficHistoryTest, RatesSurviveMissingSamplesAndABrokerThatIsDown) {
   EXPECT_EQ(SteadyIn(), 100);
 }
 
+TEST_F(TrafficHistoryTest, TrafficIsPendingUntilAllRatesHaveFollowedAChange) {
+  text_.Read("a-1 1");
+  const std::vector<TrafficSample> both = {{"a", 0, {100, 0}}, {"a", 1, {100, 0}}};
+  Rounds(7, {{"a", 0, {}}, {"a", 1, {}}});
+  Rounds(1, {both[0]});
+  Rounds(3, both);
+  EXPECT_FALSE(pending()) << "This may still be a spike, and no rate has changed.";
+  Rounds(1, both);
+  EXPECT_TRUE(pending());
+  Rounds(1, both);
+  EXPECT_FALSE(pending());
+}
+
 TEST_F(TrafficHistoryTest, UnreachableMetricsDoNotBlockBalancingForever) {
   Rounds(TrafficHistory::kMaxRoundsUnknown - 1, {});
   EXPECT_TRUE(pending());

@@ -54,8 +54,8 @@ bool ClusterEventFilter::IsWorthAnEvent(const PlannedStep& step) const {
   if (action.starts_with("AlterConfig")) return !step.background;
   const bool routine = std::ranges::any_of(
       kRoutineActions, [&](std::string_view prefix) { return action.starts_with(prefix); });
-  // A ConfigMap is only ever written as part of another change, which has its own event.
-  const bool bookkeeping = step.background || step.resource == k8s::kConfigMaps;
+  // Elections and writes of ConfigMaps only ever follow another change, which has its own event.
+  const bool bookkeeping = step.background || action == "ElectLeaders" || step.resource == k8s::kConfigMaps;
   return !routine || (stages_.empty() && !bookkeeping);
 }
 

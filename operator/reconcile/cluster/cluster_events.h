@@ -31,7 +31,7 @@ class ClusterEventFilter {
                                      const std::optional<Operation>& operation, int64_t now_ms);
 
   // Returns true if `step`, which has just been carried out, deserves an event of its own. Routine steps get
-  // one only outside an operation, where they repair something that somebody else has changed.
+  // one only outside an operation, where they repair a change that was made outside the operator.
   bool IsWorthAnEvent(const PlannedStep& step) const;
 
  private:

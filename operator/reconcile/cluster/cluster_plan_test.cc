@@ -307,11 +307,13 @@ TEST(ClusterPlanTest, ARetainedClaimIsTakenUpAgain) {
   EXPECT_EQ(plan.find("PersistentVolumeClaim"), std::string::npos) << plan;
 }
 
-// Status: one line a condition.
+// Returns the phase and one line for each condition, except for FaultTolerant, which has its own tests.
 std::string Conditions(const ClusterSighting& seen) {
   const api::ClusterStatus status = StatusOf(seen, 1000);
   std::string text = status.phase + "\n";
-  for (const api::Condition& c : status.conditions) text += c.type + "=" + c.status + " " + c.reason + "\n";
+  for (const api::Condition& c : status.conditions) {
+    if (c.type != "FaultTolerant") text += c.type + "=" + c.status + " " + c.reason + "\n";
+  }
   return text;
 }
 
@@ -321,6 +323,7 @@ class ClusterStatusTest : public testing::Test {
     seen_.cluster = &cluster_;
     seen_.pods = BrokerPods(cluster_, AsAsked(cluster_));
     seen_.facts.cluster_id = "id";
+    seen_.facts.brokers.emplace_back();
     seen_.facts_status = OkStatus();
   }
   ClusterResource cluster_ = TestCluster();
@@ -341,9 +344,10 @@ TEST_F(ClusterStatusTest, TheScaleSubresourceCountsBrokersAlone) {
 TEST_F(ClusterStatusTest, WhatIsPlannedIsShownAndHoldsUpReady) {
   seen_.steps = PlanCluster("quickstart", "cluster-uid", DesiredObjects(cluster_, {}, {}), {});
   seen_.pods.assign(1, PodState{});
+  seen_.starting = true;
   seen_.facts_status = MakeStatus(StatusCode::kFailedPrecondition, "no broker is ready");
   EXPECT_EQ(Conditions(seen_),
-            "Creating\nReady=False StepsPending\nProgressing=True StepsPending\nDegraded=False Healthy\n");
+            "Creating\nReady=False Starting\nProgressing=True StepsPending\nDegraded=False Healthy\n");
   const api::ClusterStatus status = StatusOf(seen_, 1000);
   ASSERT_EQ(status.plan.size(), 8U);
   EXPECT_EQ(status.plan[7].object, "Pod/quickstart-broker-0");
@@ -358,6 +362,7 @@ TEST_F(ClusterStatusTest, AReadyPodWhoseBrokerDoesNotAnswerIsDegraded) {
 
 TEST_F(ClusterStatusTest, ReplicasThatLagAreTroubleUnlessTheirBrokerHasJustBegun) {
   cluster_.status.cluster_id = "id";
+  seen_.topology.topics.emplace_back();
   PartitionPlace& partition = seen_.topology.partitions.emplace_back();
   partition.replicas = {seen_.pods[0].broker, NodeId(7)};
   partition.in_sync = {NodeId(7)};
@@ -396,7 +401,7 @@ TEST_F(ClusterStatusTest, WhatNobodyWaitsForIsNoTrouble) {
   EXPECT_EQ(StatusOf(seen_, 1000).plan.size(), 1U) << "it is shown all the same";
   seen_.steps[0].background = false;
   EXPECT_EQ(Conditions(seen_),
-            "Degraded\nReady=False StepBlocked\nProgressing=False AsAsked\nDegraded=True StepBlocked\n");
+            "Degraded\nReady=True Serving\nProgressing=False AsAsked\nDegraded=True StepBlocked\n");
 }
 
 TEST_F(ClusterStatusTest, WhatFallsAsleepIsInNoTrouble) {
@@ -421,7 +426,7 @@ TEST_F(ClusterStatusTest, ABadSpecIsNamed) {
   cluster_ = TestCluster(R"({"brokers":-1})");
   EXPECT_FALSE(cluster_.faults.empty());
   EXPECT_EQ(Conditions(seen_),
-            "Invalid\nReady=False InvalidSpec\nProgressing=False InvalidSpec\nDegraded=True InvalidSpec\n");
+            "Invalid\nReady=True Serving\nProgressing=False InvalidSpec\nDegraded=True InvalidSpec\n");
 }
 
 }  // namespace

@@ -288,6 +288,7 @@ BalanceSteps ClusterReconciler::PlanMoves(const ClusterResource& cluster, const 
     BalanceTrail& trail = trails_[cluster.meta.name];
     trail.See(seen.topology, *goals, parts_.clock.Now().nanoseconds() / 1'000'000);
     goals->moved = trail.moved();
+    goals->moves_settled = trail.settled();
   }
   BalanceSteps planned = PlanBalance(cluster, seen.topology, std::move(goals), throttle);
   if (leaves || !settled) planned.status = std::move(none.status);

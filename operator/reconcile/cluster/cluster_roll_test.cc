@@ -103,8 +103,8 @@ TEST_F(ClusterRollTest, LeadersComeBackBeforeAll) {
   roll.waits = "leaders first";
   roll.leaders_to_return = {{"t", 3}, {"t", 4}};
   EXPECT_TRUE(
-      Applied(roll).starts_with("ElectLeaders Cluster/quickstart: 2 partitions aren't led by their preferred "
-                                "replicas after a restart, such as "
+      Applied(roll).starts_with("ElectLeaders Cluster/quickstart: 2 partitions are not led by their preferred "
+                                "replicas, for example "
                                 "t-3\n"))
       << Applied(roll);
 }

@@ -171,11 +171,12 @@ TEST(FormationTest, NothingLeavesWhileReplicationFactorsForbidIt) {
   EXPECT_EQ(
       ToText({RefusedScaling(Of(2), formation)}),
       "Scale Cluster/quickstart: 2 brokers are asked for, 4 run | blocked: topic t has 3 replicas, more "
-      "than the 2 brokers that would be left: give it fewer, or set brokers to 4\n");
+      "than the 2 brokers that would be left. Lower the topic's replication factor, or set spec.brokers "
+      "back to 4\n");
   EXPECT_EQ(FormationOf(Of(3), live, &*topology).refusal, "");
   const Formation unknown = FormationOf(Of(3), live, nullptr);
   EXPECT_EQ(Members(unknown), "0* 1* 2* 3");
-  EXPECT_EQ(unknown.refusal, "no broker tells which replicas there are: wait until one does");
+  EXPECT_EQ(unknown.refusal, "no broker answers, so the operator cannot check where the replicas are");
 }
 
 TEST(FormationTest, ARemovalGoesStepByStep) {

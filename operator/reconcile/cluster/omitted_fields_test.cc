@@ -108,10 +108,13 @@ TEST_F(OmittedFieldsTest, AVolumeThatWasNeverListedIsNotRemoved) {
 }
 
 TEST_F(OmittedFieldsTest, AVolumeDoesNotFallBackToALowerGrowthLimit) {
-  Apply(
-      R"({"storage":{"autoGrow":{"maxSize":"20Gi"},"volumes":[{"name":"data","autoGrow":{"maxSize":"1Ti"}}]}})");
-  EXPECT_TRUE(Apply(R"({"storage":{"autoGrow":{"maxSize":"20Gi"}}})").storage.volumes.at(0).auto_grow);
-  EXPECT_FALSE(Apply("{}").storage.volumes.at(0).auto_grow);
+  const auto has_own_limit = [this](const char* storage) {
+    return Apply(fmt::format(R"({{"storage":{}}})", storage)).storage.volumes.at(0).auto_grow.has_value();
+  };
+  EXPECT_TRUE(has_own_limit(R"({"volumes":[{"name":"data","autoGrow":{"maxSize":"1Ti"}}]})"));
+  EXPECT_TRUE(has_own_limit("{}"));
+  EXPECT_TRUE(has_own_limit(R"({"volumes":[{"name":"data"}],"autoGrow":{"maxSize":"20Gi"}})"));
+  EXPECT_FALSE(has_own_limit(R"({"volumes":[{"name":"data"}]})"));
 }
 
 TEST_F(OmittedFieldsTest, VotersAndTheAutoscalersMinimumDoNotFall) {

@@ -50,8 +50,11 @@ std::optional<PartitionGrowth> PlanGrowth(const TopicInput& input, const TopicDe
 
 std::vector<std::string> AnnouncementGroupIds(int32_t shard_count) {
   std::vector<std::string> ids(static_cast<size_t>(shard_count));
-  for (int64_t suffix = 0, missing = shard_count; missing > 0; ++suffix) {
-    std::string id = fmt::format("{}{}", kafka::kGrowthGroupPrefix, suffix);
+  // Java's hash spreads consecutive numbers badly, so the suffixes advance by a large odd step.
+  constexpr uint64_t kSuffixStep = 0x9e3779b97f4a7c15;
+  uint64_t suffix = 0;
+  for (int32_t missing = shard_count; missing > 0; suffix += kSuffixStep) {
+    std::string id = fmt::format("{}{:016x}", kafka::kGrowthGroupPrefix, suffix);
     std::string& slot = ids[static_cast<size_t>(kafka::PartitionForGroup(id, shard_count).value())];
     if (!slot.empty()) continue;
     slot = std::move(id);

@@ -125,7 +125,8 @@ env::Task<void> TopicReconciler::Reassign(Turn* turn) {
     wanted.emplace(item.resource->KafkaName(), *item.decision.replicas);
   }
   if ((items.empty() && !throttled_) || !turn->world.reached.ok()) co_return;
-  ReplicationStep step = PlanReplication(turn->sight.topology, wanted, turn->world.cluster.max_moves_in_flight);
+  ReplicationStep step =
+      PlanReplication(turn->sight.topology, wanted, turn->world.cluster.max_moves_in_flight);
   for (Item* item : items) {
     if (!step.refusal.empty()) TellBlocked(item->decision, item->input, turn->world, step.refusal);
   }

@@ -45,8 +45,7 @@ std::optional<TopicOwnership> TopicOwners::Claim(const TopicResource& resource, 
   std::optional<k8s::ObjectName> successor;
   for (const auto& [name, entry] : by_topic_name_[resource.KafkaName()]) {
     const TopicResource& other = *entry.resource;
-    // A deleted Topic keeps its claim while it may still delete the topic, so that nobody adopts it
-    // meanwhile.
+    // A deleted Topic keeps its claim for as long as it may still delete the topic.
     if (&entry == claimant || (other.meta.deleting() && !other.meta.HasFinalizer(kTopicFinalizer))) continue;
     const Evidence evidence = EvidenceOf(entry, resource, cluster_id, topic_id);
     const bool same_cluster = evidence != Evidence::kNone || HaveSameAddress(other, resource) ||

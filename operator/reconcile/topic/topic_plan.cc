@@ -271,19 +271,16 @@ void DecideConfigs(TopicDecision& decision, const TopicInput& input, const Topic
   decision.alter = {name, std::move(plan.changes)};
 }
 
-// Appends a full stop unless the text has one.
-std::string EndSentence(std::string text) { return text.ends_with('.') ? text : text + "."; }
-
 void Grow(TopicDecision& decision, const TopicInput& input, int32_t asked) {
   const TopicResource& resource = *input.resource;
   const int32_t there = input.topic->partitions;
   decision.grow = {resource.KafkaName(), asked, asked - there};
   decision.status.partitions = asked;
   std::string note =
-      fmt::format("Grew topic {} from {} to {} partitions", resource.KafkaName(), there, asked);
+      fmt::format("Grew topic {} from {} to {} partitions.", resource.KafkaName(), there, asked);
   if (asked > resource.spec.MinPartitions() && decision.status.autoscaling)
-    note += ": " + decision.status.autoscaling->message;
-  decision.events.push_back({false, "PartitionsGrown", EndSentence(std::move(note))});
+    note += " " + decision.status.autoscaling->message;
+  decision.events.push_back({false, "PartitionsGrown", std::move(note)});
 }
 
 void TellScaling(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
@@ -291,9 +288,9 @@ void TellScaling(TopicDecision& decision, const TopicInput& input, const TopicWo
   status = ScalingStatus(input.resource->spec, input.status->autoscaling, input.scaling, world.now_ms);
   if (!status || !IsHeldUp(*status)) return;
   if (input.status->autoscaling && input.status->autoscaling->reason == status->reason) return;
-  decision.events.push_back({true, "PartitionsNotGrown",
-                             EndSentence(fmt::format("Did not add partitions to topic {}: {}",
-                                                     input.resource->KafkaName(), status->message))});
+  decision.events.push_back(
+      {true, "PartitionsNotGrown",
+       fmt::format("Did not add partitions to topic {}. {}", input.resource->KafkaName(), status->message)});
 }
 
 // Returns true if the user lowered spec.replicas. Surplus replicas of any other origin, such as an adoption
@@ -385,11 +382,12 @@ void DecideWithoutCluster(TopicDecision& decision, const TopicInput& input, cons
       return Refuse(decision, input, world, reason::kClusterNotFound,
                     fmt::format("{} is being deleted.", cluster.name));
     case KafkaCluster::State::kNotReady:
-      if (WasSettled(input)) return;  // The Cluster reports the outage, so its Topics do not repeat it.
-      return Refuse(decision, input, world, reason::kClusterNotReady,
-                    cluster.message.empty()
-                        ? fmt::format("{} is not ready yet.", cluster.name)
-                        : fmt::format("{} is not ready yet: {}", cluster.name, cluster.message));
+      // The Cluster reports its own state, so its Topics emit no event and a settled Topic stays Ready.
+      if (WasSettled(input)) return;
+      return SetReady(decision, input, world, false, reason::kClusterNotReady,
+                      cluster.message.empty()
+                          ? fmt::format("{} is not ready yet.", cluster.name)
+                          : fmt::format("{} is not ready yet: {}", cluster.name, cluster.message));
     case KafkaCluster::State::kReady:
       if (world.unreachable_for_ms < (WasSettled(input) ? kReadyPatienceMs : kUnreadyPatienceMs)) return;
       return Refuse(decision, input, world, reason::kBrokerUnreachable,
@@ -460,8 +458,8 @@ void Fail(TopicDecision& decision, const TopicInput& input, const TopicWorld& wo
 
 void TellBlocked(TopicDecision& decision, const TopicInput& input, const TopicWorld& world,
                  const std::string& why) {
-  const std::string message = EndSentence(
-      fmt::format("Cannot change the replicas of topic {} yet: {}", input.resource->KafkaName(), why));
+  const std::string message =
+      fmt::format("Cannot change the replicas of topic {} yet: {}.", input.resource->KafkaName(), why);
   // Following the default is briefly blocked whenever a new broker starts, which does not deserve a warning.
   if (input.resource->spec.replicas && ReadyReason(*input.status) != reason::kReplicasBlocked)
     decision.events.push_back({true, std::string(reason::kReplicasBlocked), message});

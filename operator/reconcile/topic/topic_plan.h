@@ -60,7 +60,8 @@ struct KafkaCluster {
   int32_t brokers = 0;
   int32_t ready_brokers = 0;
   int32_t default_replicas = 0;
-  std::optional<int32_t> max_moves_in_flight;  // The Cluster's spec.balance.maxMovesInFlight. Unset if `foreign`.
+  std::optional<int32_t>
+      max_moves_in_flight;  // The Cluster's spec.balance.maxMovesInFlight. Unset if `foreign`.
 };
 
 struct ObservedTopic {

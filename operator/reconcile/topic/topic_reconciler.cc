@@ -249,7 +249,8 @@ void TopicReconciler::UseCluster(const KafkaCluster& cluster) {
 
 env::Task<Status> TopicReconciler::Look(Turn* turn) {
   if (kafka_ == nullptr) {
-    co_return MakeStatus(StatusCode::kInvalidArgument, "'{}' names no server", bootstrap_);
+    co_return MakeStatus(StatusCode::kInvalidArgument, "'{}' is not a list of host:port addresses",
+                         bootstrap_);
   }
   auto cluster = co_await kafka_->cluster_admin.DescribeCluster();
   if (!cluster.ok()) co_return cluster.status();

@@ -109,7 +109,8 @@ ReplicationVerdict JudgeReplication(const std::string& topic, const ReplicationR
           target};
 }
 
-ReplicationStep PlanReplication(const Topology& observed, const StringMap<ReplicaTarget>& wanted, std::optional<int32_t> max_moves_in_flight) {
+ReplicationStep PlanReplication(const Topology& observed, const StringMap<ReplicaTarget>& wanted,
+                                std::optional<int32_t> max_moves_in_flight) {
   const Topology topology = WithoutSurplusPartitions(observed, wanted);
   BalanceGoals goals;
   goals.only_factors = true;

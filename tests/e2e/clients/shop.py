@@ -5,8 +5,9 @@ The consumer has librdkafka's default settings, which include auto.offset.reset=
 minutes. The producer is idempotent and refreshes its metadata every second, so it finds new partitions long before
 the consumer does.
 
-Each line on standard input is a JSON object that maps topics to their new load, in records per second:
+A line on standard input is a JSON object that maps topics to their new load, in records per second:
 a list gives the rate of each partition, and a number lets the producer choose the partitions.
+The line `join` adds a second consumer to the group. The rebalance makes the consumers refresh their metadata.
 Five times a second, the program prints a JSON object with its counts for each topic.
 """
 
@@ -28,14 +29,16 @@ ending = threading.Event()
 sent, acknowledged = collections.Counter(), collections.Counter()
 read = {topic: set() for topic in TOPICS}
 committed = {topic: {} for topic in TOPICS}
-assigned = []
 errors = []
 
 
 def listen():
     global load
     for line in sys.stdin:
-        load = json.loads(line)
+        if line.strip() == "join":
+            threading.Thread(target=consume).start()
+        else:
+            load = json.loads(line)
     ending.set()
 
 
@@ -45,11 +48,8 @@ def consume():
             if partition.offset >= 0 and not partition.error:
                 committed[partition.topic][partition.partition] = partition.offset
 
-    def on_assign(_, partitions):
-        assigned[:] = partitions
-
     consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": GROUP, "on_commit": on_commit})
-    consumer.subscribe(TOPICS, on_assign=on_assign)
+    consumer.subscribe(TOPICS)
     while not ending.is_set():
         for message in consumer.consume(1000, 0.1):
             if not message.error():
@@ -65,7 +65,7 @@ def on_delivery(error, message):
 
 
 def report():
-    print(json.dumps({"time": time.monotonic(), "assigned": len(assigned), "errors": errors[:5], "topics": {
+    print(json.dumps({"time": time.monotonic(), "errors": errors[:5], "topics": {
         topic: {"sent": sent[topic], "acknowledged": acknowledged[topic], "read": len(read[topic]),
                 "committed": sum(list(committed[topic].values()))} for topic in TOPICS}}), flush=True)
 
@@ -91,7 +91,5 @@ def produce():
 
 
 threading.Thread(target=listen, daemon=True).start()
-consumer_thread = threading.Thread(target=consume)
-consumer_thread.start()
+threading.Thread(target=consume).start()
 produce()
-consumer_thread.join()

@@ -24,7 +24,8 @@ STOPPED_GROUP = "auditors"  # This group reads the first records and then stops,
 FIRST_RECORDS = 10
 EVEN_LOAD = {"clicks": [20] * 6}
 TOLERANCE = 0.1  # This is the default of spec.balance.tolerancePercent.
-MOST_EVENTS = 30
+MOST_EVENTS = 5 * 7  # The scenario consists of seven operations.
+METADATA_REFRESH_S = 300  # A consumer with default settings may take this long to find new partitions.
 # A published lag may be this old, because it is measured periodically and survives a change of leader.
 LAG_AGE_S = 15
 
@@ -174,6 +175,7 @@ def stop_a_broker(story):
 
 def every_record_was_read(story):
     story.set_load({})
+    story.clients.send("join")
     stopped_at = time.monotonic()
 
     def complete():
@@ -183,7 +185,7 @@ def every_record_was_read(story):
         for topic, count in counts["topics"].items():
             equal((count["sent"],) * 2, (count["acknowledged"], count["read"]), f"the acknowledged and the read records of {topic}")
         return counts["topics"]
-    counts = eventually(complete, "the consumer has read every record", deadlines.SCALED)
+    counts = eventually(complete, "the consumer has read every record", METADATA_REFRESH_S + deadlines.CHANGE_SEEN)
     expected = {(group, topic): counts[topic]["sent"] if group == STOPPED_GROUP else 0 for group in (ACTIVE_GROUP, STOPPED_GROUP) for topic in TOPICS}
     eventually(lambda: equal(expected, story.published_lag(), "the published lag") or True, "the lag is exact", deadlines.METRICS_AGREE)
     story.world.note(f"{sum(count['read'] for count in counts.values())} records were produced and read")

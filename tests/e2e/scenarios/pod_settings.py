@@ -1,7 +1,6 @@
 """The fields of a Cluster that only Kubernetes can prove: scheduling, probes, images, metadata and external listeners."""
 
 import json
-import time
 
 from harness.scenario import check, equal, eventually
 from world import cluster, condition, incarnation, pod_ready
@@ -67,14 +66,12 @@ def _is_probed(world, pod):
     """With the default probes and grace period, a hanging broker would be restarted only after 90 seconds."""
     def current():
         return world.broker_pod(NAME, 0, PLACE)
-    stopped = time.monotonic()
     world.signal(pod, "broker", "SIGSTOP")
     unready = eventually(lambda: not pod_ready(found := current()) and found, "the readiness probe fails", deadlines.CHANGE_SEEN)
     equal(incarnation(pod), incarnation(unready), "the container when it became unready")
     back = world.broker_ready(NAME, 0, PLACE, unlike=pod)
     equal(pod["metadata"]["uid"], back["metadata"]["uid"], "the Pod after the liveness probe has restarted its container")
     equal(137, back["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"], "the exit code after the grace period")
-    world.note(f"The kubelet restarted the hanging broker after {time.monotonic() - stopped:.1f} s.")
 
 
 def pod_settings(world):

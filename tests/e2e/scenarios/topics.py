@@ -32,7 +32,7 @@ def grows_under_load(world):
         asked = [word for p in range(2, world.partitions("bursting")) for word in ("-t", f"bursting:{p}:-1")]
         return sum(int(end) > 0 for end in re.findall(r"offset (\d+)", world.outside("-Q", *asked))) if asked else 0
     try:
-        contains(world.event("bursting", "PartitionsGrown", timeout_s=deadlines.METRICS_AGREE)["note"], "producers bring", "the event")
+        contains(world.event("bursting", "PartitionsGrown", timeout_s=deadlines.METRICS_AGREE)["note"], "Producers have written", "the event")
         eventually(lambda: used() >= 2, "the producer uses new partitions", deadlines.CHANGE_SEEN)
     finally:
         sent = load.end()

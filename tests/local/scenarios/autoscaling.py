@@ -45,7 +45,7 @@ def burst(world):
         note = world.event("bursting", "PartitionsGrown", 30)
         decided = time.monotonic()
         contains(note, "from 4 to ", "the event")
-        contains(note, "producers bring", "the event")
+        contains(note, "Producers have written", "the event")
         eventually(lambda: world.partitions("bursting") >= 6, "partitions are added", 15)
         eventually(lambda: new_partitions_used(world, "bursting") >= 2, "the producer uses new partitions", 15)
         used = time.monotonic()
@@ -87,12 +87,12 @@ def lag(world):
         note = world.event("lagging", "PartitionsGrown", 120)
         contains(note, "from 2 to 4", "the event")
         contains(note, "group slow is ", "the event")
-        contains(note, "its 2 consumers take", "the event")
+        contains(note, "Its 2 consumers read", "the event")
 
         def held(thing):
             return (thing["status"].get("autoscaling") or {}).get("reason") == "FewerConsumersThanPartitions"
-        message = world.until("Topic", "lagging", held, "more wouldn't help", 120)["status"]["autoscaling"]["message"]
-        contains(message, "it has 2 consumers for 4 partitions: add consumers", "the status")
+        message = world.until("Topic", "lagging", held, "more partitions would not help", 120)["status"]["autoscaling"]["message"]
+        contains(message, "It has 2 consumers for 4 partitions, so more partitions would not help", "the status")
         equal(4, world.partitions("lagging"), "partitions")
     finally:
         load.end()

@@ -2,6 +2,7 @@
 
 The scenarios share one cluster of three brokers. None of the edits may restart a broker."""
 
+from harness.broker import held_port
 from harness.scenario import check, contains, equal, eventually
 from world import condition
 
@@ -16,7 +17,7 @@ apiVersion: dohle.dev/v1alpha1
 kind: Cluster
 metadata: {{name: main}}
 spec:
-  listeners: [{{name: internal, port: {port}}}, {{name: proxied, port: 19094, advertisedPort: {q}443{q}}}]
+  listeners: [{{name: internal, port: {port}}}, {{name: proxied, port: {proxied_port}, advertisedPort: {q}443{q}}}]
   roll: {{maxUnavailable: {q}1{q}}}
   balance: {{mode: {q}Off{q}, throttle: {q}50000000{q}}}
   {size}
@@ -31,7 +32,7 @@ RETENTION = {"log.retention.hours": "720", "log.cleanup.policy": "compact", "off
 
 def _manifest(world, quoted=False, size=SIZE, config=None):
     lines = "\n    ".join(f"{key}: {value}" for key, value in (RETENTION if config is None else config).items())
-    return MANIFEST.format(port=world.port, q='"' if quoted else "", size=size, config=lines)
+    return MANIFEST.format(port=world.port, proxied_port=world.proxied_port, q='"' if quoted else "", size=size, config=lines)
 
 
 def _apply(world, **how):
@@ -73,7 +74,7 @@ def unquoted_values(world):
     equal((False, 1, 443), (spec["balance"]["mode"], spec["roll"]["maxUnavailable"], spec["listeners"][1]["advertisedPort"]),
           "the stored values")
     equal(before, _identities(world), "brokers and claims")
-    equal("0.1", _config(world, BROKER, "")["log.cleaner.min.cleanable.ratio"], "the brokers' ratio")
+    equal(0.1, float(_config(world, BROKER, "")["log.cleaner.min.cleanable.ratio"]), "the brokers' ratio")
     code, _, _ = world.kcat("-P", "-t", "missing", "-X", "message.timeout.ms=1000", stdin="x\n", check=False)
     check(code != 0 and world.partitions("missing") == 0, "a topic was created although that is disabled")
 
@@ -98,13 +99,17 @@ def unknown_keys(world):
 
     _write_topic(world, "misspelt", "retention.mz: 1000")
     contains(world.not_ready("misspelt", "KafkaError"), "Did you mean retention.ms?", "the Topic's condition")
+    _write_topic(world, "misspelt", "retention.ms: 1000")
+    world.ready("Topic", "misspelt")
+    _write_topic(world, "misspelt", "retention.ms: 1000, log.segment.bytes: 2000000")
+    contains(world.not_ready("misspelt", "KafkaError"), "Did you mean segment.bytes?", "the condition of an existing Topic")
     world.remove("misspelt.yaml")
 
 
 def _check_nothing_was_reduced(world, claims):
     cluster = world.ready("Cluster", "main", LONG)
     equal(3, cluster["spec"]["brokers"], "spec.brokers, which the scale subresource reads")
-    equal([], cluster["status"].get("plan", []), "the plan")
+    world.until("Cluster", "main", lambda c: not c["status"].get("plan"), "nothing is planned")
     world.await_brokers(BROKERS)
     equal(claims, _identities(world)[1], "the claims")
     equal(sorted(map(str, range(100))), sorted(world.consume("ledger")), "the records")
@@ -144,10 +149,12 @@ def created_again(world):
 
 def run(session):
     world = session.world()
-    world.write("cluster.yaml", _manifest(world, quoted=True))
-    world.start()
-    world.ready("Cluster", "main", LONG)
-    session.run("spec_unquoted_values", unquoted_values, world)
-    session.run("spec_unknown_keys", unknown_keys, world)
-    session.run("spec_omitted_fields", omitted_fields, world)
-    session.run("spec_created_again", created_again, world)
+    with held_port() as proxied:
+        world.proxied_port = proxied.getsockname()[1]
+        world.write("cluster.yaml", _manifest(world, quoted=True))
+        world.start()
+        world.ready("Cluster", "main", LONG)
+        session.run("spec_unquoted_values", unquoted_values, world)
+        session.run("spec_unknown_keys", unknown_keys, world)
+        session.run("spec_omitted_fields", omitted_fields, world)
+        session.run("spec_created_again", created_again, world)

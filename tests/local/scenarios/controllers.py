@@ -142,6 +142,16 @@ def renewed(world):
     equal(sorted(map(str, range(sent))), sorted(world.consume("renewed")), "records")
 
 
+def omitted(world):
+    """Removing dedicatedControllers from the manifest keeps the controllers, and none of them restarts."""
+    names = [f"main-controller-{i}" for i in (1000, 1001, 1002)]
+    before = [world.node_pid(name) for name in names]
+    world.write("cluster.yaml", world.cluster(brokers=3))
+    world.until("Cluster", "main", lambda c: "dedicatedControllers" not in c["spec"], "the manifest is stored")
+    _votes(world, [1000, 1001, 1002])
+    equal(before, [world.node_pid(name) for name in names], "the controllers' processes")
+
+
 def over_and_back(world):
     """The brokers vote themselves, and then not any more: under load, without a record lost."""
     world.write("over.yaml", topic("over", partitions=3, replicas=3))
@@ -182,5 +192,6 @@ def run(session):
     session.run("controllers_rolled", rolled, world)
     session.run("controllers_fenced", fenced, world)
     session.run("controllers_renewed", renewed, world)
+    session.run("controllers_omitted", omitted, world)
     session.run("controllers_over_and_back", over_and_back, world)
     session.run("controllers_deleted", deleted, world)

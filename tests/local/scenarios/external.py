@@ -9,6 +9,8 @@ from harness.process import run as run_process
 from harness.scenario import check, contains, equal, eventually
 from world import topic
 
+from .lag import on_apache_kafka
+
 from . import growth
 
 
@@ -78,6 +80,8 @@ def run(session):
             started.append(brokers.KINDS[kind](session.directory / kind))
             started[-1].start()
             session.run(f"topics_on_{kind}", topics_on, world, started[-1])
+            if kind == "apache":
+                session.run("topics_on_apache_lag", on_apache_kafka, world, started[-1])
             session.run(f"growth_on_{kind}", growth.on_external_broker, world, started[-1])
         if not session.parts or any(part in "topics_copied_with_a_throttle" for part in session.parts):
             nodes = {1: (APACHE, BOTH), 2: (APACHE, BROKER)}

@@ -9,10 +9,8 @@ import collections
 import contextlib
 import itertools
 import json
-import random
 import re
 import signal
-import time
 
 from harness import packages
 from harness.numbered_producer import NumberedProducer
@@ -96,8 +94,6 @@ class ConsumedTopic:
 
 def edited(world):
     """The Topic grows three times. The last growth is interrupted by killing the operator, which also kills all coordinators."""
-    seed = random.randrange(1 << 32)
-    print(f"growth_edited: seed {seed}", flush=True)
     with contextlib.closing(ConsumedTopic(world, "edited")) as edited_topic:
         edited_topic.apply(partitions=2, replicas=3)
         edited_topic.await_partitions(2)
@@ -119,9 +115,11 @@ def edited(world):
             edited_topic.apply(partitions=after, replicas=3)
             edited_topic.await_partitions(after)
             added |= edited_topic.produce(range(before, after))
+        # The operator announces a growth to the 50 coordinator shards in order. It is killed as soon as the first one has stored that.
+        first_shard = next(world.state.glob("volumes/*/data-main-0/log/__consumer_offsets-0/*.log"))
+        size = first_shard.stat().st_size
         edited_topic.apply(partitions=7, replicas=3)
-        eventually(lambda: world.get("Topic", "edited")["spec"]["partitions"] == 7, "the operator reads the edit", interval_s=0.005)
-        time.sleep(random.Random(seed).uniform(0, 0.1))  # This chooses the moment of the crash. The growth takes about that long.
+        eventually(lambda: first_shard.stat().st_size > size, "the announcement begins", interval_s=0.001)
         world.kill()
         world.start_again()
         edited_topic.await_partitions(7)

@@ -32,7 +32,7 @@ UNITS = {"B": 1, "KiB": 1024, "MiB": 1024 ** 2}
 
 def seeded(name):
     seed = int(os.environ.get("DOHLE_SEED") or random.randrange(2 ** 32))
-    print(f"{name}: DOHLE_SEED={seed}", flush=True)
+    print(f"{name}: DOHLE_SEED={seed}\n", end="", flush=True)
     return random.Random(seed)
 
 
@@ -75,7 +75,7 @@ class Run:
         self.ledger = self.prometheus = None
         self.partitions = 2
         self.rates = []  # Tuples of the time and the operator's three rates of the stream.
-        self.broker_stops = []
+        self.broker_stops, self.operator_starts = [], []
         self.finished = threading.Event()
 
     def start(self):
@@ -111,9 +111,11 @@ class Run:
     def start_operator(self):
         world = self.world
         command = [executable(), "--local", world.directory, "--metrics-port", self.operator.split(":")[1]]
+        self.operator_starts.append(time.time())
         world.operator = Child(["sh", "-c", f'exec "$@" > {self.terminal.path}', "sh", *command], world.log)
         eventually(lambda: by_labels(scrape(self.operator), "dohle_cluster_brokers_ready").get(()) == self.brokers, "the brokers are ready", LONG)
         world.ready("Cluster", "main", LONG)
+        self.operator_starts.append(time.time())  # The first measurement lies between these two moments.
 
     def write_topics(self, **config):
         topics = [topic("orders", partitions=self.partitions, config={"retention.ms": "86400000", **config}),
@@ -178,6 +180,10 @@ class Run:
         pid = self.world.signal_broker(self.rng.choice([signal.SIGTERM, signal.SIGKILL]), broker=broker)
         eventually(lambda: self.world.broker_pid(broker=broker) not in (None, pid), "the broker starts again", LONG)
         eventually(lambda: scrape(*self.pages), "all brokers serve", LONG)
+        # As in Apache Kafka, a crash of the only replica can bring back deleted records, because the log start offset is saved periodically.
+        if self.brokers == 1:
+            for partition, start in enumerate(self.ledger.call("start_offsets", "plain", 3)):
+                self.ledger.starts["plain", partition] = start
 
     def restart_operator(self):
         """Without Kubernetes, this restarts all brokers as well."""
@@ -248,14 +254,17 @@ class Run:
             return counts[max(bisect.bisect(times, moment) - 1, 0)][field]
         for moment, *rates in list(self.rates):
             # A broker takes its latest counters with it when it stops, and a new operator starts with short windows.
-            disturbed = any(0 <= moment - stop <= 2 * RATE_WINDOW_S + MEASURED_WITHIN_S for stop in self.broker_stops)
-            lengths = range(1 if disturbed else RATE_WINDOW_S - 2, RATE_WINDOW_S + 8)
+            disturbed, young = (any(0 <= moment - event <= RATE_WINDOW_S + 2 * MEASURED_WITHIN_S for event in events)
+                                for events in (self.broker_stops, self.operator_starts))
+            lengths = range(1 if young else RATE_WINDOW_S - 2, RATE_WINDOW_S + 8)
             for rate, field, size in zip(rates, ("written", "written", "read"), (1, STREAM_BYTES, STREAM_BYTES)):
-                true = [(count_at(field, moment - delay) - count_at(field, moment - delay - length)) * size / length
-                        for delay in range(round(MEASURED_WITHIN_S) + 1) for length in lengths]
-                low = min(true) * (0.6 if disturbed and size > 1 else 0.9)
-                check(low <= rate <= max(true) * 1.1, f"{moment - times[0]:.0f} s into the run, the operator published {rate:.0f} per second, but "
-                                                      f"the clients counted {min(true):.0f} to {max(true):.0f} ({field})")
+                windows = [(count_at(field, moment - delay) - count_at(field, moment - delay - length), length)
+                           for delay in range(round(MEASURED_WITHIN_S) + 1) for length in lengths]
+                slack = STREAM_RATE * 0.6  # The clients report their counts only twice a second.
+                low = min((count - slack) / length for count, length in windows) * size * (0.6 if disturbed and size > 1 else 0.95)
+                high = max((count + slack) / length for count, length in windows) * size * 1.05
+                check(low <= rate <= high, f"{moment - times[0]:.0f} s into the run, the operator published {rate:.0f} per second, but the "
+                                           f"clients' counts ({field}) allow only {low:.0f} to {high:.0f}")
         check(len(self.rates) > 10, f"only {len(self.rates)} rates were published")
 
     def check_steady_rates(self):
@@ -360,6 +369,29 @@ def _foreign(session, cluster, ledger):
     world.remove("topics.yaml")
     eventually(lambda: not [s for s in scrape(operator) if s.name.startswith("kafka_")], "the series disappear with the last Topic", 30, 0.5)
     world.stop()
+
+
+def on_apache_kafka(world, broker):
+    """The operator publishes the lag on Apache Kafka, also for a group that uses the protocol of KIP-848."""
+    rng = seeded("lag_on_apache")
+    world.write("measured.yaml", topic("measured", bootstrapServers=broker.bootstrap, partitions=3))
+    world.ready("Topic", "measured", LONG)
+    ledger = Ledger(broker.bootstrap, world.log.parent / "lag-clients.err")
+    try:
+        ledger.set_partitions("measured", 3)
+        ledger.produce("measured", rng)
+        ledger.consume("billing", "measured", 1, rng)
+        for protocol in ("classic", "consumer"):
+            ledger.join(f"idle-{protocol}", "measured", protocol)
+        operator = (world.state / "http-address").read_text()
+        eventually(lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None, "the lag is right", LONG, 0.5)
+        for group in ("billing", "idle-consumer"):
+            ledger.delete_group(group)
+        eventually(lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None, "the deleted groups disappear", LONG, 0.5)
+    finally:
+        ledger.close()
+    world.remove("measured.yaml")
+    world.gone("Topic", "measured")
 
 
 def run_on(brokers):

@@ -73,6 +73,7 @@ def status_matches_the_cluster(world):
     status = cluster["status"]
     equal((3, 3, "Ready"), (status["replicas"], status["readyReplicas"], status["phase"]), "replicas, ready replicas and phase")
     equal([{"name": "internal", "type": "internal", "bootstrap": world.bootstrap}], status["listeners"], "status.listeners")
+    equal((3, "1Gi"), (status["effective"]["brokers"], status["effective"]["storage"]["volumes"][0]["size"]), "status.effective")
     metadata = _state(world).ask(Door(world), "Metadata", 12, {"topics": None})
     equal(metadata["clusterId"], status["clusterId"], "the cluster id")
     selector = dict(pair.split("=") for pair in status["selector"].split(","))
@@ -80,7 +81,8 @@ def status_matches_the_cluster(world):
           sorted(p["metadata"]["name"] for p in world.objects("Pod") if selector.items() <= p["metadata"]["labels"].items()), "the selected Pods")
 
     named = world.ready("Topic", "named")
-    equal(("Moved_Data", 8, 3), tuple(named["status"][key] for key in ("topicName", "partitions", "replicas")), "the Topic's status")
+    expected = {"topicName": "Moved_Data", "partitions": 8, "replicas": 3, "clusterId": metadata["clusterId"], "origin": "Created", "deletionPolicy": "Delete"}
+    equal(expected, {key: named["status"].get(key) for key in expected}, "the Topic's status")
     equal([BROKERS] * 8, _replicas(world, "Moved_Data"), "the replicas that a client sees")
     for resource in (cluster, named):
         equal(resource["metadata"]["generation"], resource["status"]["observedGeneration"], "the observed generation")
@@ -138,17 +140,17 @@ def balance_limits(world):
     """A fourth broker gets replicas only when balancing is enabled, within the limits of spec.balance. Then broker 1 leaves with its claim."""
     def replicas_on(broker):
         return sum(broker in replicas for replicas in _replicas(world, "Moved_Data"))
-    world.produce("Moved_Data", ["x" * 100_000] * 80, "-X", "sticky.partitioning.linger.ms=0")
+    world.produce("Moved_Data", ["x" * 100_000] * 120, "-X", "sticky.partitioning.linger.ms=0")
     for balance in ({"mode": "Disabled"}, {"mode": "Auto", "tolerancePercent": 100}):
         _apply(world, brokers=4, balance=balance)
         _until(world, lambda c: c["status"]["readyReplicas"] == 4 and c["status"]["phase"] == "Ready" and not c["status"].get("plan"),
                "four brokers run and nothing is planned")
         equal(0, replicas_on(3), f"the replicas on the new broker with {balance}")
 
-    _apply(world, brokers=4, balance={"maxMovesInFlight": 1, "networkBytesPerSecond": "1M"})
+    _apply(world, brokers=4, balance={"maxMovesInFlight": 1, "networkBytesPerSecond": "2M"})
     most, rates = _watch_moves(world, lambda: replicas_on(3) >= 4, "the new broker gets replicas")
     equal(1, most, "the largest number of simultaneous moves")
-    check(rates and all(400_000 < rate <= 800_000 for rate in rates), f"the throttle is not about four fifths of 1 MB/s: {rates}")
+    check(rates and all(1_200_000 < rate <= 1_600_000 for rate in rates), f"the throttle is not about four fifths of 2 MB/s: {rates}")
 
     storage = {**world.cluster()["spec"]["storage"], "scaleDownPolicy": "Delete"}
     _apply(world, {"dohle.dev/remove-brokers": "1"}, storage=storage, balance={"throttle": "900k"})
@@ -163,7 +165,7 @@ def balance_limits(world):
         _, rates = _watch_moves(world, lambda: {len(r) for r in _replicas(world, "Moved_Data")} == {replicas}, f"the topic has {replicas} replicas")
         equal(set(), rates, "the throttle rates while the throttle is disabled")
         world.ready("Topic", "named", TIMEOUT_S)
-    equal(80, len(world.consume("Moved_Data")), "the records after all moves")
+    equal(120, len(world.consume("Moved_Data")), "the records after all moves")
 
 
 def healing_only_reports(world):
@@ -222,9 +224,9 @@ def paused(world):
     """A paused Cluster keeps its status up to date, and an edit takes effect only after the pause."""
     config = {**world.base_spec["config"], "queued.max.requests": "400"}
     pod = _uid(world, "Pod", "main-broker-0")
-    cluster = _apply(world, paused=True, config=config, brokers=2)
-    equal("Paused", cluster["status"]["phase"], "the phase")
-    world.write("during-pause.yaml", topic("during-pause", partitions=2))
+    equal("Paused", _apply(world, paused=True, config=config)["status"]["phase"], "the phase")
+    _state(world).create_topic("during-pause", 2, 1)
+    _apply(world, paused=True, config=config, brokers=2)
     _until(world, lambda c: c["status"]["brokers"][0].get("replicas", 0) >= 2, "the status counts the new replicas")
     equal((pod, None), (_uid(world, "Pod", "main-broker-0"), _uid(world, "Pod", "main-broker-1")), "the Pods during the pause")
     world.base_spec["config"] = config
@@ -268,7 +270,7 @@ def volume_grows_by_its_own_policy(world):
     """The autoGrow of a volume takes precedence over storage.autoGrow, and both honour their percentages."""
     def await_size(size):
         world.until("PersistentVolumeClaim", "data-main-0", lambda c: c["spec"]["resources"]["requests"]["storage"] == size, f"it grows to {size}", TIMEOUT_S)
-    world.write("filling.yaml", topic("filling"))
+    world.write("filling.yaml", topic("filling", replicas=1))
     world.ready("Topic", "filling", TIMEOUT_S)
     world.produce("filling", ["x" * 100_000] * 50)  # These 4.8 MiB fill 30 % of the volume.
     volume = world.base_spec["storage"]["volumes"][0]

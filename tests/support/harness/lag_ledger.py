@@ -40,6 +40,12 @@ def by_labels(samples, name, *labels):
     return found
 
 
+def same_series(expected, actual, what):
+    """Compares two dictionaries of series, and reports only the differences."""
+    wrong = [f"{key}: expected {expected.get(key)}, got {actual.get(key)}" for key in sorted({*expected, *actual}) if expected.get(key) != actual.get(key)]
+    check(not wrong, f"{what}: {'; '.join(wrong[:20])}")
+
+
 class Ledger:
     def __init__(self, bootstrap, log_path):
         self.clients = Child([packages.python_venv(CLIENTS / "requirements.txt"), CLIENTS / "lag_clients.py", bootstrap], log_path)
@@ -90,8 +96,8 @@ class Ledger:
             equal(position + count, self.call("consume", group, topic, partition, count), "the committed offset")
             self.committed[group, topic, partition] = position + count
 
-    def join(self, group, topic):
-        self.call("join", group, topic)
+    def join(self, group, topic, protocol="classic"):
+        self.call("join", group, topic, protocol)
         self.subscribed[group] = topic
 
     def delete_group(self, group):
@@ -137,15 +143,15 @@ class Ledger:
 
         def series(name, *labels):
             return by_labels(samples, f"kafka_consumergroup_{name}", "consumergroup", *labels)
-        equal({key: n for key, (n, _) in lags.items()}, series("lag", "topic", "partition"), "kafka_consumergroup_lag")
-        equal({key: n for key, (n, _) in sums.items()}, series("lag_sum", "topic"), "kafka_consumergroup_lag_sum")
-        equal(self.committed, series("current_offset", "topic", "partition"), "kafka_consumergroup_current_offset")
-        equal({key: sum(n for k, n in self.committed.items() if k[:2] == key) for key in sums}, series("current_offset_sum", "topic"),
-              "kafka_consumergroup_current_offset_sum")
+        same_series({key: n for key, (n, _) in lags.items()}, series("lag", "topic", "partition"), "kafka_consumergroup_lag")
+        same_series({key: n for key, (n, _) in sums.items()}, series("lag_sum", "topic"), "kafka_consumergroup_lag_sum")
+        same_series(self.committed, series("current_offset", "topic", "partition"), "kafka_consumergroup_current_offset")
+        same_series({key: sum(n for k, n in self.committed.items() if k[:2] == key) for key in sums}, series("current_offset_sum", "topic"),
+                    "kafka_consumergroup_current_offset_sum")
         members = {group: n for (group,), n in series("members").items()}
-        equal({group: 1 for group in self.subscribed}, {group: n for group, n in members.items() if n}, "kafka_consumergroup_members")
+        same_series({group: 1 for group in self.subscribed}, {group: n for group, n in members.items() if n}, "kafka_consumergroup_members")
         check({group for group, _ in sums} <= members.keys(), f"kafka_consumergroup_members lacks a group: {members}")
-        equal({key: 0 for key in sums}, by_labels(samples, "dohle_consumergroup_stale_partitions", "consumergroup", "topic"), "stale partitions")
+        same_series({key: 0 for key in sums}, by_labels(samples, "dohle_consumergroup_stale_partitions", "consumergroup", "topic"), "stale partitions")
         offsets = {name: by_labels(samples, f"kafka_topic_partition_{name}_offset", "topic", "partition") for name in ("oldest", "current")}
         for topic, partitions in self.timestamps.items():
             for partition, timestamps in enumerate(partitions):

@@ -38,8 +38,8 @@ class Clients:
     def _producer(self, **config):
         return Producer({**self.config, "enable.idempotence": True, **config})
 
-    def _consumer(self, group):
-        return Consumer({**self.config, "group.id": group, "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+    def _consumer(self, group, **config):
+        return Consumer({**self.config, **config, "group.id": group, "enable.auto.commit": False, "auto.offset.reset": "earliest"})
 
     def create_topic(self, topic, partitions):
         self.admin.create_topics([NewTopic(topic, partitions)])[topic].result(TIMEOUT_S)
@@ -82,12 +82,12 @@ class Clients:
         finally:
             consumer.close()
 
-    def join(self, group, topic):
+    def join(self, group, topic, protocol):
         """Adds a member that subscribes to the topic, but never fetches or commits."""
-        consumer = self._consumer(group)
+        consumer = self._consumer(group, **{"group.protocol": protocol})
 
         def pause(_, partitions):
-            consumer.assign(partitions)
+            (consumer.assign if protocol == "classic" else consumer.incremental_assign)(partitions)
             consumer.pause(partitions)
         consumer.subscribe([topic], on_assign=pause)
         stop = threading.Event()
@@ -105,11 +105,19 @@ class Clients:
         stop.set()
         thread.join()
 
+    def _administer(self, request):
+        """Each attempt uses a new client, because librdkafka's admin client keeps asking a former leader."""
+        def attempt():
+            admin = AdminClient(self.config)
+            for future in request(admin).values():
+                future.result(TIMEOUT_S)
+        retried(attempt)
+
     def delete_group(self, group):
-        retried(lambda: self.admin.delete_consumer_groups([group])[group].result(TIMEOUT_S))
+        self._administer(lambda admin: admin.delete_consumer_groups([group]))
 
     def delete_records(self, topic, partition, offset):
-        retried(lambda: [f.result(TIMEOUT_S) for f in self.admin.delete_records([TopicPartition(topic, partition, offset)]).values()])
+        self._administer(lambda admin: admin.delete_records([TopicPartition(topic, partition, offset)]))
 
     def start_offsets(self, topic, partitions):
         consumer = self._consumer("unused")
