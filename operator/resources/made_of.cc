@@ -201,7 +201,7 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const Json& w
     } else if (key == "image" && was != value && was.is_string()) {
       changes.push_back(fmt::format("image {} to {}", was.get<std::string>(), value.get<std::string>()));
     } else if (WithoutSpelling(was) != WithoutSpelling(value)) {
-      changes.push_back(key);
+      changes.push_back(key == "defaultReplicas" ? "the default replication factor" : key);
     }
   }
   return fmt::format("{}", fmt::join(changes, ", "));

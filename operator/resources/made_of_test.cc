@@ -83,7 +83,7 @@ TEST(MadeOfTest, TellsWhatHasChanged) {
   EXPECT_EQ(
       with(
           R"({"config":{"num.partitions":"4","log.retention.ms":"6","auto.create.topics.enable":"false"},"brokers":2})"),
-      "config auto.create.topics.enable, config num.partitions, defaultReplicas");
+      "config auto.create.topics.enable, config num.partitions, the default replication factor");
   EXPECT_EQ(with(R"({"rack":null,"resources":{"limits":{"memory":"2Gi"}}})"), "rack, resources");
   EXPECT_EQ(with(R"({"brokers":4,"paused":true,"podMetadata":{"labels":{"a":"b"}}})"), "");
   EXPECT_EQ(Changes(before, Made(kRich, {}, {}, {{"demo-outside-0", {.node_port = 2}}})), "listeners");

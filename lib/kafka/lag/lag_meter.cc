@@ -27,7 +27,8 @@ constexpr int32_t kFirstReadBytes = 4 << 10;
 constexpr int32_t kReadGrowthFactor = 8;
 constexpr int32_t kMaxReadBytes = 2 << 20;
 
-constexpr size_t kMaxDecompressedBytes = size_t{64} << 20;
+// The operator has little memory. For a larger batch, the timestamp in its header is used.
+constexpr size_t kMaxDecompressedBytes = size_t{4} << 20;
 
 struct PendingRead {
   RecordSearch search;

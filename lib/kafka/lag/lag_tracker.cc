@@ -27,7 +27,7 @@ void LagTracker::Begin(std::vector<TopicLeaders> topics, std::vector<ConsumerGro
     topic.partitions.resize(std::max(topic.partitions.size(), leaders.leaders.size()));
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       Partition& partition = topic.partitions[i];
-      if (i < leaders.leaders.size()) partition.leader = leaders.leaders[i];
+      partition.leader = i < leaders.leaders.size() ? leaders.leaders[i] : kNoNode;
       partition.bounds_are_current = false;
       partition.committed.clear();
     }

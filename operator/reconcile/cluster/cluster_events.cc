@@ -42,7 +42,7 @@ std::vector<ClusterEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus&
         {false, "OperationFinished",
          fmt::format("Finished after {} s. {}", (now_ms - began_ms_ + 500) / 1000, ready.message)});
   } else if (problem_changed || (ready_changed && stages_.empty())) {
-    events.push_back({false, ready.reason, ready.message});
+    events.push_back({ready.reason == kReasonOffline, ready.reason, ready.message});
   }
   if (at_rest) stages_.clear();
   return events;

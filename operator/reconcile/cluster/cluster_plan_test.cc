@@ -401,7 +401,7 @@ TEST_F(ClusterStatusTest, WhatNobodyWaitsForIsNoTrouble) {
   EXPECT_EQ(StatusOf(seen_, 1000).plan.size(), 1U) << "it is shown all the same";
   seen_.steps[0].background = false;
   EXPECT_EQ(Conditions(seen_),
-            "Degraded\nReady=True Serving\nProgressing=False AsAsked\nDegraded=True StepBlocked\n");
+            "Degraded\nReady=True Serving\nProgressing=False StepBlocked\nDegraded=True StepBlocked\n");
 }
 
 TEST_F(ClusterStatusTest, WhatFallsAsleepIsInNoTrouble) {

@@ -7,6 +7,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "operator/api/condition.h"
+#include "operator/reconcile/balancing/message_text.h"
 #include "operator/reconcile/cluster/config_warnings.h"
 #include "operator/reconcile/cluster/fault_tolerance.h"
 #include "operator/reconcile/cluster/occupancy.h"
@@ -109,7 +110,11 @@ Verdict Unreachable(const ClusterSighting& s) {
 }
 
 Verdict PartitionsOffline(const ClusterSighting& s) {
-  return {true, kReasonOffline, fmt::format("{} partitions have no leader.", s.facts.offline_partitions)};
+  // A partition with a single replica is offline for as long as its broker restarts.
+  return {
+      true, kReasonOffline,
+      fmt::format("The cluster has {} without a leader.", CountText(s.facts.offline_partitions, "partition")),
+      /*transient=*/UnderWay(s) || !AllReady(s)};
 }
 
 // Returns true if repeating the request that ended with `failure` may well succeed.
@@ -148,8 +153,8 @@ std::vector<Verdict> Problems(const ClusterSighting& s, bool catches_up) {
   if (partitions_count && s.facts.offline_partitions > 0) problems.push_back(PartitionsOffline(s));
   if (partitions_count && s.facts.under_replicated_partitions > 0 && !catches_up && !UnderWay(s)) {
     problems.push_back({true, kReasonUnderReplicated,
-                        fmt::format("{} partitions have replicas that are not in sync.",
-                                    s.facts.under_replicated_partitions),
+                        fmt::format("The cluster has {} with a replica that is not in sync.",
+                                    CountText(s.facts.under_replicated_partitions, "partition")),
                         /*transient=*/true});
   }
   if (std::string problem = RackProblem(s.racks); !problem.empty())
@@ -173,6 +178,8 @@ Verdict Progressing(const ClusterSighting& s, const std::vector<Verdict>& proble
   if (s.operation) return {true, s.operation->reason, ProgressMessage(*s.operation)};
   for (const PlannedStep& step : s.steps) {
     if (step.blocked() && (!step.awaited || step.background)) continue;
+    if (step.kind == PlannedStep::Kind::kApply && !step.blocked())
+      return {true, kReasonPending, fmt::format("The operator is updating {}.", step.shown.object)};
     return {true, kReasonPending,
             fmt::format("The next step is {} on {} ({}). See status.plan for all steps.", step.shown.action,
                         step.shown.object, step.shown.reason)};
@@ -191,6 +198,9 @@ Verdict Progressing(const ClusterSighting& s, const std::vector<Verdict>& proble
   }
   const auto transient = std::ranges::find(problems, true, &Verdict::transient);
   if (transient != problems.end() && s.in_grace_period) return *transient;
+  if (FirstBlocked(s) != nullptr)
+    return {false, kReasonBlocked,
+            "The operator cannot apply the spec. The condition Degraded explains why."};
   return {false, kReasonAsAsked, "The cluster matches its spec."};
 }
 
@@ -231,9 +241,9 @@ Verdict FaultTolerant(const api::FaultToleranceStatus& status) {
   const std::string others =
       status.topics_at_risk == 1 ? "" : fmt::format(" and {} more", status.topics_at_risk - 1);
   return {false, "TopicsAtRisk",
-          fmt::format("The failure of one broker would make topic {}{} unavailable. {} Run at least three "
-                      "brokers and give each topic three replicas. See status.faultTolerance.",
-                      first.name, others, first.message)};
+          fmt::format(
+              "The failure of one broker would make topic {}{} unavailable. {} See status.faultTolerance.",
+              first.name, others, first.message)};
 }
 
 std::string PhaseOf(const ClusterSighting& s, const Verdict& ready, const Verdict& progressing,

@@ -20,13 +20,13 @@ std::string RiskOf(const Topology& topology, const PartitionPlace& partition) {
   const int32_t min_in_sync = topology.topics[partition.topic].min_in_sync_replicas;
   if (partition.replication_factor() == 1)
     return fmt::format("Partition {} has only one replica.", partition.index);
-  if (partition.in_sync.size() <= 1) {
-    return fmt::format("Partition {} has {} of its {} replicas in sync.", partition.index,
-                       partition.in_sync.size(), partition.replication_factor());
-  }
   if (partition.replication_factor() <= min_in_sync) {
     return fmt::format("Partition {} has {} replicas, and min.insync.replicas={} requires all of them.",
                        partition.index, partition.replication_factor(), min_in_sync);
+  }
+  if (std::ssize(partition.in_sync) <= min_in_sync) {
+    return fmt::format("Partition {} has {} of its {} replicas in sync.", partition.index,
+                       partition.in_sync.size(), partition.replication_factor());
   }
   if (topology.quorum.voters.size() < kFewestFaultTolerantVoters && IsVoter(topology, partition.leader)) {
     return fmt::format(

@@ -9,8 +9,7 @@ namespace dohle::reconcile {
 // Returns the topics that the failure of one broker would take offline, or would close to producers that use
 // acks=all. A topic is at risk if one of its partitions
 //
-//   - has at most one in-sync replica,
-//   - has no more replicas than min.insync.replicas requires, or
+//   - has no more in-sync replicas than min.insync.replicas requires, which is at least one, or
 //   - is led by a broker without which the metadata quorum could not elect a new leader.
 //
 // All such topics are counted, and the first api::kMaxListedTopicsAtRisk by name are listed. The operator's

@@ -28,6 +28,15 @@ TEST(FaultToleranceTest, ReportsEachKindOfRisk) {
   EXPECT_THAT(status.topics[2].message, HasSubstr("min.insync.replicas=2 requires all of them"));
 }
 
+TEST(FaultToleranceTest, ASecondFailureWouldStopProducers) {
+  TestTopology topology({0, 1, 2});
+  topology.Topic("orders", {{0, 1, 2}});
+  topology->topics[0].min_in_sync_replicas = 2;
+  EXPECT_EQ(FindTopicsAtRisk(*topology).topics_at_risk, 0);
+  topology->partitions[0].in_sync.pop_back();
+  EXPECT_EQ(FindTopicsAtRisk(*topology).topics_at_risk, 1);
+}
+
 TEST(FaultToleranceTest, ReplicasDoNotHelpWithoutAQuorum) {
   TestTopology topology({0, 1}, /*voters=*/{0});
   topology.Topic("on-voter", {{0, 1}}).Topic("on-observer", {{1, 0}});

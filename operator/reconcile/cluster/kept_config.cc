@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 
@@ -17,9 +18,11 @@ struct RetentionKey {
   int64_t default_value = 0;
 };
 
+constexpr int64_t kDefaultLogRetentionMs = 604'800'000;
 // These keys are three spellings of one setting. The first one that is set takes precedence.
-constexpr RetentionKey kLogRetentionKeys[] = {
-    {"log.retention.ms", 604'800'000}, {"log.retention.minutes", 10'080}, {"log.retention.hours", 168}};
+constexpr RetentionKey kLogRetentionKeys[] = {{"log.retention.ms", kDefaultLogRetentionMs},
+                                              {"log.retention.minutes", 10'080},
+                                              {"log.retention.hours", 168}};
 // `log.retention.bytes` is missing, because its default is unlimited.
 constexpr RetentionKey kOtherRetentionKeys[] = {{"log.cleaner.delete.retention.ms", 86'400'000},
                                                 {"log.cleaner.min.compaction.lag.ms", 0},
@@ -41,14 +44,27 @@ bool IsLogRetentionKey(std::string_view key) {
   return std::ranges::count(kLogRetentionKeys, key, &RetentionKey::name) > 0;
 }
 
-bool KeepsLogRetention(const resources::ConfigValues& earlier, const api::ClusterSpec& spec) {
-  const auto sets_retention = [](const auto& entry) { return IsLogRetentionKey(entry.first); };
-  if (std::ranges::any_of(spec.config, sets_retention)) return false;
+double LogRetentionMs(const resources::ConfigValues& values) {
   for (const RetentionKey& key : kLogRetentionKeys) {
+    const std::optional<int64_t> value = IntegerAt(values, key.name);
+    if (!value) continue;
     // A negative value retains records forever.
-    if (const auto value = IntegerAt(earlier, key.name)) return *value < 0 || *value > key.default_value;
+    if (*value < 0) return std::numeric_limits<double>::infinity();
+    const int64_t unit_ms = kDefaultLogRetentionMs / key.default_value;
+    return static_cast<double>(*value) * static_cast<double>(unit_ms);
   }
-  return false;
+  return kDefaultLogRetentionMs;
+}
+
+// A retention key that was added or changed is a request. One that was merely left in place is not.
+bool KeepsLogRetention(const resources::ConfigValues& earlier, const api::ClusterSpec& spec) {
+  const resources::ConfigValues stated(spec.config.begin(), spec.config.end());
+  const auto is_requested = [&](const RetentionKey& key) {
+    const std::optional<int64_t> value = IntegerAt(stated, key.name);
+    return value && value != IntegerAt(earlier, key.name);
+  };
+  return std::ranges::none_of(kLogRetentionKeys, is_requested) &&
+         LogRetentionMs(stated) < LogRetentionMs(earlier);
 }
 
 bool DefaultWouldReduce(const std::string& key, const resources::ConfigValues& earlier,

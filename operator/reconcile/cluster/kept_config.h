@@ -1,7 +1,7 @@
 // Decides which keys stay in effect after the user has removed them from a Cluster's `config`. A key stays
-// only if its default would reduce retention or replication. Otherwise, removing a temporary setting such as
-// `log.retention.ms: 1000` would continue to delete records. The functions are pure and may be called on any
-// thread.
+// only if its default would reduce retention or replication. All other keys return to their defaults. For
+// example, removing `log.retention.ms: 1000` restores the longer default retention. The functions are pure
+// and may be called on any thread.
 #pragma once
 
 #include <string_view>

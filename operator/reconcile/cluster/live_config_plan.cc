@@ -50,6 +50,27 @@ std::string Text(const std::vector<AlterConfigs::Change>& changes) {
   return text;
 }
 
+// Returns the values of log.retention.hours and log.retention.minutes with which `pod` starts its broker.
+Json StaticRetentionOf(const Json& pod) {
+  const Json* annotations = k8s::Find(pod, "metadata.annotations");
+  const std::string key(resources::kMadeOfAnnotation);
+  const Json made_of = k8s::ReadJson(annotations == nullptr ? "" : annotations->value(key, ""));
+  const Json* config = k8s::Find(made_of, "config");
+  if (config == nullptr || !config->is_object()) return nullptr;
+  return Json::array({config->value("log.retention.hours", ""), config->value("log.retention.minutes", "")});
+}
+
+// Returns true if a Pod still runs with another log.retention.hours or log.retention.minutes than it should.
+bool StaticRetentionIsOutdated(const LiveObjects& live, const std::vector<DesiredObject>& desired) {
+  const auto pods = live.find(k8s::kPods.plural);
+  const auto wanted =
+      std::ranges::find_if(desired, [](const auto& object) { return object.resource == k8s::kPods; });
+  if (pods == live.end() || wanted == desired.end()) return false;
+  const Json retention = StaticRetentionOf(wanted->body);
+  return std::ranges::any_of(
+      pods->second, [&](const auto& pod) { return StaticRetentionOf(*pod.second->body) != retention; });
+}
+
 PlannedStep Set(const ClusterResource& cluster, std::vector<AlterConfigs::Change> changes) {
   PlannedStep step;
   step.kind = PlannedStep::Kind::kKafka;
@@ -106,6 +127,11 @@ std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const L
   const ConfigValues remembered = RememberedLiveConfig(cluster, live);
   ConfigValues asked = resources::LiveConfig(cluster.spec);
   asked.insert(more.begin(), more.end());
+  // Without log.retention.ms, a broker that has not restarted yet would delete records by its old settings.
+  const auto retention = remembered.find("log.retention.ms");
+  if (retention != remembered.end() && !asked.contains(retention->first) &&
+      StaticRetentionIsOutdated(live, *desired))
+    asked.insert(*retention);
   // With eligible leader replicas (KIP-966) a cluster has to have one.
   ConfigValues fallback = resources::DefaultConfig(cluster.spec);
   std::erase_if(fallback, [](const auto& value) { return value.first != kMinInSyncReplicas; });

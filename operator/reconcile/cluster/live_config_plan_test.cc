@@ -91,5 +91,23 @@ TEST(LiveConfigPlanTest, AThrottleIsSetByItself) {
   EXPECT_EQ(steps[1].shown.reason, "set while the brokers run: leader.replication.throttled.rate=1000");
 }
 
+TEST(LiveConfigPlanTest, DynamicRetentionStaysUntilEveryBrokerHasTheStaticOne) {
+  const ClusterResource before = TestCluster(R"({"brokers":3,"config":{"log.retention.ms":"-1"}})");
+  const ClusterResource after = TestCluster(R"({"brokers":3,"config":{"log.retention.hours":"8760"}})");
+  const ConfigValues observed = {{"log.retention.ms", "-1"}};
+  const auto steps_with_pods_of = [&](const ClusterResource& running) {
+    LiveObjects live = AsAsked(running);
+    std::vector<DesiredObject> desired = DesiredObjects(before, live, {});
+    ApplyLiveConfig(before, live, observed, {}, &desired);
+    for (const DesiredObject& object : desired) {
+      if (object.resource == k8s::kConfigMaps) Store(live, object.resource, object.body);
+    }
+    desired = DesiredObjects(after, live, {});
+    return ToText(ApplyLiveConfig(after, live, observed, {}, &desired));
+  };
+  EXPECT_EQ(steps_with_pods_of(before), "");
+  EXPECT_NE(steps_with_pods_of(after).find("log.retention.ms back to its default"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile

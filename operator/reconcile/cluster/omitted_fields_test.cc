@@ -126,6 +126,15 @@ TEST_F(OmittedFieldsTest, VotersAndTheAutoscalersMinimumDoNotFall) {
   EXPECT_EQ(Apply(kNoMinimum).autoscaling->min_brokers, 3);
 }
 
+TEST_F(OmittedFieldsTest, AShorterRetentionThatWasOverriddenDoesNotTakeOver) {
+  Request(R"({"config":{"log.retention.ms":-1,"log.retention.hours":1}})");
+  for (int turn = 0; turn < 2; ++turn) {
+    EXPECT_THAT(Request(R"({"config":{"log.retention.hours":1}})").kept_config,
+                testing::ElementsAre(testing::Pair("log.retention.ms", "-1")));
+  }
+  EXPECT_THAT(Request(R"({"config":{"log.retention.hours":2}})").kept_config, testing::IsEmpty());
+}
+
 TEST_F(OmittedFieldsTest, AKeyIsKeptOnlyIfItsDefaultWouldReduceIt) {
   const std::pair<const char*, bool> cases[] = {
       {R"("log.retention.ms":-1)", true},

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "operator/reconcile/balancing/message_text.h"
 #include "operator/reconcile/byte_size_text.h"
 #include "operator/reconcile/cluster/cluster_status.h"
 #include "operator/reconcile/cluster/occupancy.h"
@@ -114,8 +115,7 @@ std::optional<Operation> CurrentOperation(const ClusterSighting& observed) {
 std::string ProgressMessage(const Operation& operation) {
   std::string message = operation.summary;
   if (operation.items_left == 0) return message;
-  message +=
-      fmt::format(": {} {}{}", operation.items_left, operation.item, operation.items_left == 1 ? "" : "s");
+  message += ": " + CountText(operation.items_left, operation.item);
   if (operation.bytes_left > 0) message += " and " + BytesText(static_cast<double>(operation.bytes_left));
   message += " left";
   if (operation.estimate_ms) message += ", about " + EstimateText(*operation.estimate_ms);

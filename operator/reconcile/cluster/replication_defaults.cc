@@ -20,6 +20,8 @@ constexpr const char* kMinInSyncReplicasKey = "min.insync.replicas";
 
 // The Topic reconciler notices new brokers independently. It gets this long to start adding replicas.
 constexpr int64_t kTopicReactionMs = 5'000;
+// If the replicas of an internal topic cannot be placed, the other steps proceed after this time.
+constexpr int64_t kInternalTopicPatienceMs = 10 * 60'000;
 
 struct InternalTopic {
   std::string_view name;
@@ -64,25 +66,38 @@ bool ReplicasAreBeingAdded(const ReplicationDefaultsInput& input) {
     below_target = true;
   }
   if (!below_target) return false;
-  const bool broker_just_arrived = std::ranges::any_of(input.pods, [&](const PodState& pod) {
-    return !pod.ready || input.now_ms - pod.ready_since_ms < kTopicReactionMs;
-  });
-  return broker_just_arrived || input.topics_await_copies ||
+  const auto broker_arrived_within = [&](int64_t period_ms) {
+    return std::ranges::any_of(input.pods, [&](const PodState& pod) {
+      return !pod.ready || input.now_ms - pod.ready_since_ms < period_ms;
+    });
+  };
+  if (input.topics_await_copies || broker_arrived_within(kTopicReactionMs)) return true;
+  return broker_arrived_within(kInternalTopicPatienceMs) &&
          !InternalReplicationFactors(input.cluster.spec, *input.topology, input.brokers).empty();
 }
 
-// Returns the step that changes the cluster-wide min.insync.replicas from the default for `old_replicas` to
-// the present default. A value that the user has chosen stays as it is.
-std::optional<PlannedStep> ChangeMinInSyncReplicas(const ReplicationDefaultsInput& input,
-                                                   int32_t old_replicas) {
+// Returns true if min.insync.replicas can rise to 2 without making a partition depend on all of its replicas.
+bool CanRaiseMinInSyncReplicas(const ReplicationDefaultsInput& input) {
+  return !input.cluster.spec.hibernated && std::ranges::all_of(input.pods, &PodState::ready) &&
+         !ReplicasAreBeingAdded(input) &&
+         std::ranges::none_of(input.topology->partitions, [](const PartitionPlace& partition) {
+           return partition.replication_factor() == 2;
+         });
+}
+
+// Returns the step that sets the cluster-wide min.insync.replicas to the default for the number of brokers.
+// The controller stores that value when the cluster is created, so a restart would not change it. The value
+// is raised from 1 whenever that is safe, but it is lowered from 2 only if the cluster has just `shrunk`.
+std::optional<PlannedStep> ChangeMinInSyncReplicas(const ReplicationDefaultsInput& input, bool shrunk) {
   if (input.topology == nullptr || !input.topology->broker_defaults) return std::nullopt;
   if (ConfiguredInteger(input.cluster.spec, kMinInSyncReplicasKey)) return std::nullopt;
-  const std::string old_value = std::to_string(resources::DefaultMinInSyncReplicasFor(old_replicas));
-  const std::string new_value = std::to_string(resources::DefaultMinInSyncReplicasFor(input.brokers));
+  const bool raise = resources::DefaultMinInSyncReplicasFor(input.brokers) == 2;
+  const std::string old_value = raise ? "1" : "2";
+  const std::string new_value = raise ? "2" : "1";
   const auto observed = input.topology->broker_defaults->find(kMinInSyncReplicasKey);
-  const bool has_old_default =
-      observed != input.topology->broker_defaults->end() && observed->second == old_value;
-  if (!has_old_default || old_value == new_value) return std::nullopt;
+  if (observed == input.topology->broker_defaults->end() || observed->second != old_value)
+    return std::nullopt;
+  if (raise ? !CanRaiseMinInSyncReplicas(input) : !shrunk) return std::nullopt;
   PlannedStep step;
   step.kind = PlannedStep::Kind::kKafka;
   step.resource = k8s::kClusters;
@@ -137,11 +152,13 @@ void ApplyReplicationDefaults(const ReplicationDefaultsInput& input, std::vector
     if (outdated.empty()) old_replicas = *started_with;
     outdated.push_back(pod.broker);
   }
-  if (outdated.empty()) return;
+  // A cluster that is too small for three replicas has as many brokers as its default replication factor. If
+  // fewer of them are outdated, the rolling restart has begun and must not be interrupted.
+  const bool restart_is_ahead = old_replicas < replicas && std::ssize(outdated) >= old_replicas;
   std::string wait;
-  if (old_replicas < replicas && ReplicasAreBeingAdded(input)) {
+  if (restart_is_ahead && ReplicasAreBeingAdded(input)) {
     wait = "the topics get their additional replicas first, so that they stay available during the restart";
-  } else if (std::optional<PlannedStep> change = ChangeMinInSyncReplicas(input, old_replicas)) {
+  } else if (std::optional<PlannedStep> change = ChangeMinInSyncReplicas(input, old_replicas > replicas)) {
     wait = fmt::format("{} is changed first", kMinInSyncReplicasKey);
     steps->push_back(*std::move(change));
   } else {

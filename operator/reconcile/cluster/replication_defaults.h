@@ -46,9 +46,9 @@ struct ReplicationDefaultsInput {
   int64_t now_ms;                     // The wall clock time.
 };
 
-// Adds steps 2 and 3 above to a plan. `steps` must already contain the restarts of outdated Pods. While steps
-// 1 and 2 are incomplete, the restart of each ready broker that was started for a cluster of another size is
-// turned into a waiting step. The function does nothing if there is no such broker.
+// Adds the step that raises or lowers min.insync.replicas for the number of brokers, if one is due. While
+// steps 1 and 2 above are incomplete, it also delays the restarts of the ready brokers that were started for
+// a cluster of another size. It adds no restart, so `steps` must already contain them.
 void ApplyReplicationDefaults(const ReplicationDefaultsInput& input, std::vector<PlannedStep>* steps);
 
 }  // namespace dohle::reconcile

@@ -145,9 +145,10 @@ TEST_F(ScaleStepsTest, ClaimsGoByPolicy) {
   const std::string budget =
       "ApplyPodDisruptionBudget PodDisruptionBudget/quickstart: spec.minAvailable differs from what is "
       "asked\n";
-  EXPECT_EQ(removed(Of(3)), budget +
-                                "ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-3: its "
-                                "broker is gone for good\n");
+  EXPECT_EQ(removed(Of(3)),
+            budget +
+                "ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-3: the claim "
+                "is marked because its broker has been removed\n");
   EXPECT_EQ(removed(Of(3, R"(,"storage":{"scaleDownPolicy":"Delete"})")),
             "DeleteClaim PersistentVolumeClaim/data-quickstart-3: its broker has been removed, and "
             "spec.storage.scaleDownPolicy is Delete\n" +

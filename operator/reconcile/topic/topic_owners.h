@@ -21,6 +21,7 @@ struct TopicOwnership {
   // The Topic that manages the Kafka topic. Unset if the claiming Topic does.
   std::optional<k8s::ObjectName> other_owner;
   // A Topic that refers to the same Kafka topic and is not being deleted. Set only for the owner.
+  // If it is set, deleting the owner leaves the topic in Kafka, even with `deletionPolicy: Delete`.
   std::optional<k8s::ObjectName> successor;
 };
 

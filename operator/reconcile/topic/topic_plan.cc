@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/api/config_keys.h"
+#include "operator/reconcile/balancing/message_text.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -172,6 +173,13 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Topi
     return;
   }
   if (!spec.replicas) replicas = std::min(replicas, world.brokers);
+  if (replicas > world.brokers) {
+    return Refuse(decision, input, world, reason::kTooFewBrokers,
+                  fmt::format("Topic {} cannot have {} replicas, because the cluster has {}. Add brokers, or "
+                              "set spec.replicas to at most {}.",
+                              input.resource->KafkaName(), replicas, CountText(world.brokers, "broker"),
+                              world.brokers));
+  }
   // KafkaError counts as announced, because alternating between two reasons would write at every attempt.
   const bool announced =
       ReadyReason(status) == reason::kCreating || ReadyReason(status) == reason::kKafkaError;
@@ -197,7 +205,7 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Topi
   } else {
     decision.events.push_back(
         {false, "TopicCreated",
-         fmt::format("Created topic {} with {}.", topic.name, CountOf(topic.partitions, "partition"))});
+         fmt::format("Created topic {} with {}.", topic.name, CountText(topic.partitions, "partition"))});
   }
 }
 
@@ -217,6 +225,17 @@ bool TakeOver(TopicDecision& decision, const TopicInput& input, const TopicWorld
         fmt::format("Topic {} already exists, and spec.adoptionPolicy is Refuse. Set it to Adopt to manage "
                     "the existing topic, or use another spec.topicName.",
                     name));
+    return false;
+  }
+  // A Topic outside the Cluster may belong to another tenant. Its configuration and its deletion policy must
+  // not take effect merely because the owner has been deleted.
+  if (resource.spec.bootstrap_servers && ReadyReason(*input.status) == reason::kResourceConflict &&
+      input.status->observed_generation == resource.meta.generation) {
+    decision.release_claim = true;
+    Refuse(decision, input, world, reason::kResourceConflict,
+           fmt::format("Topic {} was managed by another Topic, which has been deleted. To adopt the topic, "
+                       "change the spec of this Topic, or delete this Topic and create it again.",
+                       name));
     return false;
   }
   // An announcement does not prove who created the topic. In doubt it counts as adopted, which retains it.
@@ -370,6 +389,8 @@ void DecideExisting(TopicDecision& decision, const TopicInput& input, const Topi
 
 void DecideWithoutCluster(TopicDecision& decision, const TopicInput& input, const TopicWorld& world) {
   const KafkaCluster& cluster = world.cluster;
+  // The reason is the only record of the conflict, and TakeOver() depends on it.
+  if (cluster.foreign && ReadyReason(*input.status) == reason::kResourceConflict) return;
   switch (cluster.state) {
     case KafkaCluster::State::kNotFound:
       DropFinalizer(decision, input);

@@ -6,6 +6,7 @@
 
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/balancing/balance_wave.h"
+#include "operator/reconcile/balancing/message_text.h"
 #include "operator/reconcile/byte_size_text.h"
 #include "operator/reconcile/rough_duration.h"
 
@@ -19,8 +20,8 @@ std::string DescribeReplicaProgress(const std::string& topic, ReplicaTarget targ
   };
   const int64_t done = std::count_if(sight.ends_with.begin(), sight.ends_with.end(), meets_target);
   std::string text =
-      fmt::format("Changing topic {} to {}: {} of {}", topic, CountOf(target.replicas, "replica"),
-                  sight.partitions - done, CountOf(sight.partitions, "partition"));
+      fmt::format("Changing topic {} to {}: {} of {}", topic, CountText(target.replicas, "replica"),
+                  sight.partitions - done, CountText(sight.partitions, "partition"));
   const auto left_bytes = static_cast<double>(target.replicas * sight.copy_bytes - sight.stored_bytes);
   if (left_bytes <= 0) return text + " left.";
   text += fmt::format(" and {} left", BytesText(left_bytes));
@@ -42,10 +43,6 @@ Topology WithoutSurplusPartitions(Topology topology, const StringMap<ReplicaTarg
 }
 
 }  // namespace
-
-std::string CountOf(int64_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
 
 StringMap<ReplicationSight> SeeReplication(const Topology& topology, const kafka::client::LogDirs& dirs) {
   const auto takes = [](const BrokerPlace& broker) { return !broker.cordoned; };
@@ -76,7 +73,7 @@ StringMap<ReplicationSight> SeeReplication(const Topology& topology, const kafka
 ReplicationVerdict JudgeReplication(const std::string& topic, const ReplicationRequest& request,
                                     const ReplicationSight& sight) {
   ReplicaTarget target = request.target;
-  const std::string present = CountOf(sight.fewest, "replica");
+  const std::string present = CountText(sight.fewest, "replica");
   if (target.is_minimum ? sight.fewest >= target.replicas : sight.Having(target.replicas) == sight.partitions)
     return {"", fmt::format("Topic {} now has {} of each partition.", topic, present), std::nullopt};
   if (sight.fewest < target.replicas && sight.brokers < target.replicas) {
@@ -93,7 +90,7 @@ ReplicationVerdict JudgeReplication(const std::string& topic, const ReplicationR
           fmt::format("Topic {} cannot have {} replicas, because there {} {} to hold them. Add brokers, or "
                       "set spec.replicas to at most {}.",
                       topic, target.replicas, sight.brokers == 1 ? "is" : "are",
-                      CountOf(sight.brokers, "broker"), sight.brokers),
+                      CountText(sight.brokers, "broker"), sight.brokers),
           std::nullopt};
     }
   }

@@ -71,9 +71,6 @@ struct ReplicationVerdict {
 ReplicationVerdict JudgeReplication(const std::string& topic, const ReplicationRequest& request,
                                     const ReplicationSight& sight);
 
-// Returns "1 replica" or "3 replicas" for the noun "replica".
-std::string CountOf(int64_t count, std::string_view noun);
-
 struct ReplicationStep {
   std::vector<kafka::client::Reassignment> moves;  // The reassignments to start now.
   std::set<std::string> copied;                    // The topics whose data these reassignments copy.

@@ -74,6 +74,7 @@ def groups_survive_the_first_broker(world):
     with StatusWatch(lambda: world.get("Cluster", "main")) as watch:
         world.write("cluster.yaml", cluster)
         eventually(lambda: world.broker_pid(broker=0) is None, "broker 0 has stopped", LONG)
+        _at_risk(world, [OFFSETS, "orders"])
         world.produce("orders", range(10, 20))
         for group in GROUPS:
             equal(set(map(str, range(10, 20))), set(_admin(world, "consume", "orders", group, "10")), f"the records of {group}")
@@ -87,6 +88,9 @@ def single_replica_is_reported(world):
     risks = _at_risk(world, ["fragile", "strict"])["status"]["faultTolerance"]["topics"]
     contains(risks[0]["message"], "only one replica", "the risk of one replica")
     contains(risks[1]["message"], "min.insync.replicas=2", "the risk of two replicas")
+    world.write("wide.yaml", topic("wide", replicas=5))
+    contains(world.not_ready("wide", "TooFewBrokers", LONG), "the cluster has 3 brokers", "the condition")
+    world.remove("wide.yaml")
     world.remove("fragile.yaml")
     _at_risk(world, [])
 
@@ -115,8 +119,18 @@ def scale_in_lowers_internal_topics(world):
     equal(["last"], _admin(world, "consume", "orders", GROUPS[0], "1"), "the record after the committed offset")
 
 
+def waking_with_more_brokers_raises_the_minimum(world):
+    """No broker runs with the settings of the smaller cluster, so only the stored value shows what is due."""
+    _scale(world, 1, hibernated=True)
+    world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Hibernated", "Hibernated", LONG)
+    _scale(world, 3)
+    _has(world, [0, 1, 2])
+    eventually(lambda: _admin(world, "effective", "orders", "min.insync.replicas") == "2", "min.insync.replicas is 2", LONG, 1)
+    eventually(lambda: {len(p) for p in _replicas(world, OFFSETS)} == {3}, f"{OFFSETS} has three replicas", LONG)
+
+
 def run(session):
     world = session.world().up(topic("orders", partitions=2), timeout_s=LONG, brokers=1)
     for scenario in (one_broker_is_at_risk, scale_out_replicates_everything, groups_survive_the_first_broker, single_replica_is_reported,
-                     draining_shows_progress, scale_in_lowers_internal_topics):
+                     draining_shows_progress, scale_in_lowers_internal_topics, waking_with_more_brokers_raises_the_minimum):
         session.run(f"availability_{scenario.__name__}", scenario, world)

@@ -107,6 +107,10 @@ def the_next_topic_adopts_and_retains(world):
     world.write("heir.yaml", _tenant("team", "heir", "orders", world.bootstrap))
     world.not_ready("heir", "ResourceConflict", LONG)
     world.remove("topics.yaml")
+    world.until("Topic", "heir", lambda t: "has been deleted" in condition(t)["message"], "it does not adopt without a request", LONG)
+    _check_untouched(world, "orders")
+    _remove(world, "heir")
+    world.write("heir.yaml", _tenant("team", "heir", "orders", world.bootstrap))
     status = world.ready("Topic", "heir", LONG)["status"]
     equal(("Adopted", "Retain"), (status["origin"], status["deletionPolicy"]), "the status")
     _remove(world, "heir")
