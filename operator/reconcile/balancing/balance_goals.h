@@ -16,6 +16,15 @@ namespace dohle::reconcile {
 // Brokers that partitions were copied to, by topic and index.
 using MovedReplicas = absl::flat_hash_map<std::pair<std::string, int32_t>, Replicas>;
 
+enum class MoveReason : uint8_t;
+
+// A move of the previous plan. The key of the map is the topic's name and the partition's index.
+struct PendingMove {
+  Replicas from, to;
+  MoveReason reason{};
+};
+using PendingMoves = absl::flat_hash_map<std::pair<std::string, int32_t>, PendingMove>;
+
 struct BalanceGoals {
   std::vector<NodeId>
       brokers;  // that shall hold replicas, registered or not yet; empty: all that are registered
@@ -25,6 +34,9 @@ struct BalanceGoals {
   MovedReplicas moved;  // these stay for the load's sake (balance_trail.h)
   // True if the replicas in `moved` may move again for client traffic or to spread leaders.
   bool moves_settled = false;
+  // The planner starts from these moves where they are still possible. A half-finished balance looks uneven
+  // in new ways, and planning it from scratch would copy more data than finishing it.
+  PendingMoves pending;
   bool only_factors = false;  // nothing but replication factors; loads neither
   bool load = true;           // false: hard goals only: replication factors, racks, emptied brokers, disks
   double tolerance = 0.1;     // how far a broker's load may be from the mean, as a share of it

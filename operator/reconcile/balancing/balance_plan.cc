@@ -77,6 +77,35 @@ std::string BalanceLoadOrWait(const Topology& topology, const BalanceGoals& goal
   return "balancing waits until the traffic of all partitions has been measured";
 }
 
+// Returns the seats for `move` of partition `p`. They are empty if the partition has changed since the move
+// was planned, or if one of its brokers can no longer take the replica.
+Seats SeatsOfPendingMove(const PendingMove& move, uint32_t p, const Placement& placement) {
+  const PlacedPartition& partition = placement.partition(p);
+  const auto id_of = [&](BrokerIndex b) { return placement.brokers()[b].id; };
+  if (move.to.size() != move.from.size() || !std::ranges::equal(partition.seats, move.from, {}, id_of))
+    return {};
+  Seats seats;
+  for (const NodeId id : move.to) {
+    const auto broker = std::ranges::find(placement.usable(), id, id_of);
+    if (broker == placement.usable().end()) return {};
+    if (!placement.Holds(p, *broker) && !placement.Fits(*broker, partition.bytes)) return {};
+    seats.push_back(*broker);
+  }
+  return seats;
+}
+
+void ResumePendingMoves(const Topology& topology, const BalanceGoals& goals, Placement& placement) {
+  if (goals.pending.empty() || !goals.load || !WhyLoadsWait(topology, placement).empty()) return;
+  for (uint32_t p = 0; p < topology.partitions.size(); ++p) {
+    const PartitionPlace& place = topology.partitions[p];
+    const auto move = goals.pending.find({topology.topics[place.topic].name, place.index});
+    if (move == goals.pending.end() || place.leader == kNoNode) continue;
+    const Seats seats = SeatsOfPendingMove(move->second, p, placement);
+    if (!seats.empty()) placement.SetSeats(p, seats, move->second.reason);
+  }
+  placement.Settle();
+}
+
 // What has changed, as moves.
 class Differences {
  public:
@@ -149,6 +178,7 @@ BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals)
   Placement placement(topology, goals);
   BalancePlan plan;
   plan.before = placement.Spreads();
+  ResumePendingMoves(topology, goals, placement);
   // As often as planning over what was planned finds something: so that it won't when that is reached.
   for (int round = 0; round < kMaxPlanningRounds; ++round) {
     const int64_t before = placement.changes();
@@ -161,6 +191,15 @@ BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals)
   plan.after = placement.Spreads();
   Differences(topology, placement).Tell(plan);
   return plan;
+}
+
+PendingMoves PendingMovesOf(const Topology& topology, const BalancePlan& plan) {
+  PendingMoves pending;
+  for (const BalanceMove& move : plan.moves) {
+    const PartitionPlace& place = topology.partitions[move.partition];
+    pending[{topology.topics[place.topic].name, place.index}] = {move.from, move.to, move.reason};
+  }
+  return pending;
 }
 
 }  // namespace dohle::reconcile

@@ -93,4 +93,7 @@ struct BalancePlan {
 
 BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals);
 
+// Returns the moves of `plan`, which was made for `topology`, for BalanceGoals::pending of the next plan.
+PendingMoves PendingMovesOf(const Topology& topology, const BalancePlan& plan);
+
 }  // namespace dohle::reconcile

@@ -330,7 +330,9 @@ TEST(BalancePropertyTest, WavesConvergeWhateverGoesDownInBetween) {
       }
       trail.See(running.topology(), goals, turn);
       goals.moved = trail.moved();
+      goals.pending = trail.pending();
       const BalancePlan plan = MakeBalancePlan(running.topology(), goals);
+      if (plan.load_waits.empty()) trail.set_pending(PendingMovesOf(running.topology(), plan));
       const BalanceWave wave = NextWave(running.topology(), plan, limits);
       done = turn >= 100 && !down && plan.moves.empty() && wave.under_way == 0;
       trail.Begin(running.topology(), wave.reassign);

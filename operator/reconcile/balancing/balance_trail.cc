@@ -10,7 +10,9 @@ namespace dohle::reconcile {
 void BalanceTrail::See(const Topology& topology, const BalanceGoals& goals, int64_t now_ms) {
   seen_ms_ = now_ms;
   const bool over = now_ms - copied_ms_ >= kBalanceTrailKeptMs;
-  if (over || brokers_ != goals.brokers || drained_ != goals.drained) moved_.clear();
+  const bool other_brokers = brokers_ != goals.brokers || drained_ != goals.drained;
+  if (over || other_brokers) moved_.clear();
+  if (other_brokers) pending_.clear();
   brokers_ = goals.brokers;
   drained_ = goals.drained;
   for (const PartitionPlace& place : topology.partitions) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "operator/reconcile/balancing/balance_goals.h"
@@ -25,6 +26,9 @@ class BalanceTrail {
   void See(const Topology& topology, const BalanceGoals& goals, int64_t now_ms);
   // Notes what is about to be copied: it may have arrived before anybody looks again.
   void Begin(const Topology& topology, const ReassignPartitions& moves);
+  // Keeps the moves of the latest plan for BalanceGoals::pending, until the set of brokers changes.
+  void set_pending(PendingMoves pending) { pending_ = std::move(pending); }
+  const PendingMoves& pending() const { return pending_; }
   const MovedReplicas& moved() const { return moved_; }
   // Returns the value for BalanceGoals::moves_settled as of the last call to See().
   bool settled() const { return seen_ms_ - active_ms_ >= kBalanceSettledMs; }
@@ -34,6 +38,7 @@ class BalanceTrail {
 
   std::vector<NodeId> brokers_, drained_;
   MovedReplicas moved_;
+  PendingMoves pending_;
   int64_t seen_ms_ = 0;    // The time of the last call to See().
   int64_t active_ms_ = 0;  // When a copy was last started or seen.
   int64_t copied_ms_ = 0;  // when something was seen being copied last

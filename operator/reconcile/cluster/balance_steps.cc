@@ -325,6 +325,7 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   if (plan.moves.empty() && left == 0 && wave.under_way > 0) steps.Await(wave);
   if (go.asks) steps.AskApproval(*go.asks, planned.status.plan);
   planned.steps = steps.Take();
+  if (goals && plan.load_waits.empty()) planned.pending = PendingMovesOf(topology, plan);
   planned.remaining = CountRemainingMoves(topology, plan);
   return planned;
 }

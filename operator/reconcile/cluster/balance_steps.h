@@ -46,6 +46,9 @@ struct BalanceSteps {
   int64_t throttle = 0;       // what the operator is to set in the brokers' defaults; 0: nothing of its own
   std::set<std::string> permitted;  // of ThrottleSight::awaited_by: theirs is in place, or none is wanted
   RemainingMoves remaining;
+  // The value for BalanceGoals::pending in the next turn. It is unset while balancing is interrupted, and the
+  // previous value then stays valid.
+  std::optional<PendingMoves> pending;
 };
 
 // Brokers that stay hold the replicas; those that leave hold none, once they are closed to new ones. Loads

@@ -289,8 +289,10 @@ BalanceSteps ClusterReconciler::PlanMoves(const ClusterResource& cluster, const 
     trail.See(seen.topology, *goals, parts_.clock.Now().nanoseconds() / 1'000'000);
     goals->moved = trail.moved();
     goals->moves_settled = trail.settled();
+    goals->pending = trail.pending();
   }
   BalanceSteps planned = PlanBalance(cluster, seen.topology, std::move(goals), throttle);
+  if (planned.pending) trails_[cluster.meta.name].set_pending(*std::move(planned.pending));
   if (leaves || !settled) planned.status = std::move(none.status);
   planned.permitted.merge(none.permitted);
   for (const PlannedStep& step : planned.steps) {
