@@ -66,79 +66,91 @@ spec:
             type: object
           spec:
             default: {}
-            description: What is asked for.
+            description: The desired state of the cluster.
             properties:
               affinity:
-                description: The pods' affinity (core/v1 Affinity); if not set, brokers
-                  prefer nodes without another broker of the cluster.
+                description: The affinity of the Pods (core/v1 Affinity). If omitted,
+                  brokers prefer nodes that run no other broker of the cluster.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               autoscaling:
-                description: Lets the operator change `brokers` as the load asks for,
-                  through the scale subresource. What you apply would set it back,
-                  and a line that is taken out sets it to 1; docs/operator.md says
-                  what to do.
+                description: Lets the operator change `brokers` to match the load.
+                  Leave `brokers` out of your manifest, because every apply would
+                  reset the number. If omitted, the number of brokers stays as it
+                  is.
                 properties:
                   cooldownSeconds:
                     default: 300
-                    description: For how long after brokers were added or taken away
-                      none are taken away, and for how long after some were added
-                      no more are. Brokers are added at once after some were taken
-                      away.
+                    description: Sets how long the autoscaler waits after a change
+                      before it scales again. It does not wait to add brokers after
+                      it has removed some.
                     format: int32
                     maximum: 86400
                     minimum: 0
                     type: integer
                   dryRun:
                     default: false
-                    description: Whether to say what would be done, and not do it.
+                    description: If true, the autoscaler reports its decisions but
+                      does not change `brokers`.
                     type: boolean
                   maxBrokers:
-                    description: How many brokers at most.
+                    description: The largest number of brokers that the autoscaler
+                      chooses.
                     format: int32
                     maximum: 100
                     minimum: 1
                     type: integer
                   minBrokers:
-                    default: 1
-                    description: How many brokers at least.
+                    description: The smallest number of brokers that the autoscaler
+                      chooses. If omitted, the previous minimum stays in effect. If
+                      autoscaling is added to an existing cluster without this field,
+                      the minimum is the current number of brokers.
                     format: int32
                     maximum: 100
                     minimum: 1
                     type: integer
                   scaleInStabilizationSeconds:
                     default: 1800
-                    description: For how long fewer brokers must have been enough
-                      before any are taken away.
+                    description: Sets how long fewer brokers must be sufficient before
+                      the autoscaler removes any.
                     format: int32
                     maximum: 604800
                     minimum: 0
                     type: integer
                   scaleOutStabilizationSeconds:
                     default: 60
-                    description: For how long more brokers must have been called for
-                      before any are added.
+                    description: Sets how long the load must require more brokers
+                      before the autoscaler adds any.
                     format: int32
                     maximum: 3600
                     minimum: 0
                     type: integer
                   targetBytesPerSecondPerBroker:
-                    description: What clients may write to and read from each broker
-                      in a second, together, as a Kubernetes quantity (`50Mi`).
+                    description: The target for the bytes per second that clients
+                      write to and read from each broker, as a Kubernetes quantity
+                      such as `50Mi`. If omitted, traffic does not affect the number
+                      of brokers.
                     maxLength: 32
-                    type: string
+                    maximum: 999999999999999
+                    minimum: 1
+                    pattern: ^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$
+                    x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: must be a size such as 10Gi or 500M
-                      rule: self.matches('^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$')
+                      rule: type(self) in [type(0)] || isQuantity(self)
                   targetCpuPercent:
-                    description: 'How much of its CPU each broker may take, on average:
-                      of its limit, else of its request.'
+                    description: The target for the average CPU use of the brokers,
+                      in percent of their CPU limit, or of their request if they have
+                      no limit. If omitted, CPU use does not affect the number of
+                      brokers.
                     format: int32
                     maximum: 1000
                     minimum: 1
                     type: integer
                   targetDiskPercent:
-                    description: How full the volumes of each broker may be, on average.
+                    description: The target for the average disk use of the brokers,
+                      in percent of their volumes. If omitted, disk use does not affect
+                      the number of brokers.
                     format: int32
                     maximum: 95
                     minimum: 1
@@ -147,175 +159,324 @@ spec:
                 - maxBrokers
                 type: object
                 x-kubernetes-validations:
-                - message: 'minBrokers is more than maxBrokers: lower it, or raise
-                    maxBrokers'
-                  rule: self.minBrokers <= self.maxBrokers
-                - message: 'set targetBytesPerSecondPerBroker, targetCpuPercent or
-                    targetDiskPercent: without a target nothing is scaled'
+                - message: minBrokers is more than maxBrokers. Lower minBrokers, or
+                    raise maxBrokers.
+                  rule: '!has(self.minBrokers) || self.minBrokers <= self.maxBrokers'
+                - message: Autoscaling needs a target. Set targetBytesPerSecondPerBroker,
+                    targetCpuPercent or targetDiskPercent.
                   rule: has(self.targetBytesPerSecondPerBroker) || has(self.targetCpuPercent)
                     || has(self.targetDiskPercent)
               balance:
                 default: {}
-                description: How replicas are moved between brokers.
+                description: Configures how the operator moves replicas between brokers.
                 properties:
                   maxMovesInFlight:
                     default: 50
-                    description: How many partitions are copied at once.
+                    description: The largest number of partitions that are copied
+                      at the same time.
                     format: int32
                     maximum: 10000
                     minimum: 1
                     type: integer
                   mode:
                     default: Auto
-                    description: 'What happens when loads are uneven, as with new
-                      brokers: with `Auto` replicas are moved; with `Approve` a plan
-                      is shown in `status.plan`, which goes when the annotation `dohle.dev/approve`
-                      has its id; with `Off` nothing. What has to be moved for another
-                      reason is moved in any case: replicas of brokers that are taken
-                      away, replication factors, racks, full disks.'
+                    description: Selects what the operator does when the load of the
+                      brokers is uneven. `Auto` moves replicas. `Approve` shows a
+                      plan in `status.plan` and carries it out when the annotation
+                      `dohle.dev/approve` contains its id. `Disabled` does nothing;
+                      its former name `Off` still works. In every mode, the operator
+                      moves replicas to drain a broker, to change a replication factor,
+                      to satisfy racks and to relieve a full disk.
                     enum:
                     - Auto
                     - Approve
+                    - Disabled
                     - "Off"
-                    type: string
+                    - false
+                    x-kubernetes-preserve-unknown-fields: true
                   networkBytesPerSecond:
                     default: 125M
-                    description: 'What a broker''s network takes, each way, for `throttle:
-                      Auto`.'
+                    description: 'The capacity of a broker''s network in each direction.
+                      Only `throttle: Auto` uses it.'
                     maxLength: 32
-                    type: string
+                    maximum: 999999999999999
+                    minimum: 1
+                    pattern: ^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$
+                    x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: must be a size such as 10Gi or 500M
-                      rule: self.matches('^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$')
+                      rule: type(self) in [type(0)] || isQuantity(self)
                   throttle:
                     default: Auto
-                    description: 'How many bytes a second each broker sends, and gets,
-                      at most for replicas that are being copied, as "50M"; `Auto`:
-                      four fifths of what networkBytesPerSecond leaves beside the
-                      load of the busiest broker, and a fifth of that load at least;
-                      `Off`: any number. It is set before replicas are moved and removed
-                      afterwards; a throttle that others have set for all brokers
-                      is left alone.'
+                    description: Limits the bytes per second that each broker sends
+                      and receives for replicas that are being copied. `Auto` uses
+                      80% of the part of `networkBytesPerSecond` that the busiest
+                      broker leaves free, but at least 20% of that broker's traffic
+                      and 1 MiB. `Disabled` or `Off` sets no limit. The operator sets
+                      the throttle before it moves replicas and removes it afterwards.
+                      It does not change a cluster-wide throttle that an administrator
+                      has set.
                     maxLength: 32
-                    type: string
-                    x-kubernetes-validations:
-                    - message: must be a size such as 50M, of bytes a second, Auto
-                        or Off
-                      rule: self.matches('^(Auto|Off|[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?)$')
+                    maximum: 999999999999999
+                    minimum: 1
+                    not:
+                      enum:
+                      - true
+                    pattern: ^(Auto|Disabled|Off|[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?)$
+                    x-kubernetes-preserve-unknown-fields: true
                   tolerancePercent:
                     default: 10
-                    description: By how much a broker's replicas, bytes, traffic and
-                      leaders may differ from the mean.
+                    description: Sets how far a broker's replicas, bytes, traffic
+                      and leaders may differ from the mean of all brokers.
                     format: int32
                     maximum: 100
                     minimum: 1
                     type: integer
                 type: object
               brokers:
-                default: 1
-                description: 'How many brokers. New ones get their share of the replicas.
-                  When it gets smaller, those with the highest ids go, or those that
-                  the annotation `dohle.dev/remove-brokers` names (`1,4`): each is
-                  emptied first, which is refused while a topic has more replicas
-                  than brokers would be left, and may be taken back at any time.'
+                description: The number of brokers. New brokers receive their share
+                  of the replicas. When you lower the number, the operator drains
+                  and removes the brokers with the highest ids, or those that the
+                  annotation `dohle.dev/remove-brokers` lists (`1,4`). It refuses
+                  to do so while a topic has more replicas than the remaining brokers.
+                  If omitted, the cluster keeps its brokers, and the operator writes
+                  their number into this field for the scale subresource. A new cluster
+                  with autoscaling starts with `autoscaling.minBrokers`.
                 format: int32
                 maximum: 100
                 minimum: 1
                 type: integer
               config:
-                additionalProperties:
-                  x-kubernetes-int-or-string: true
-                description: Kafka's broker properties, as in `server.properties`;
-                  `true`, `false` and decimals stand in quotes. Those that the operator
-                  sets itself are refused.
+                description: Kafka's broker properties, as in `server.properties`.
+                  An unknown key causes the condition `UnknownConfig` and no restart.
+                  A key that you remove returns to its default, unless the default
+                  would reduce retention or replication. In that case the previous
+                  value stays in effect until you set another one, and the condition
+                  `ConfigKept` reports it.
                 maxProperties: 256
+                properties:
+                  advertised.listeners:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: advertised.listeners must not be set in spec.config.
+                        Use spec.listeners instead.
+                      rule: "false"
+                  broker.id:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: broker.id must not be set in spec.config. The operator
+                        assigns the ids and roles of the brokers.
+                      rule: "false"
+                  broker.rack:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: broker.rack must not be set in spec.config. Use spec.rack.topologyKey
+                        instead.
+                      rule: "false"
+                  controller.listener.names:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: controller.listener.names must not be set in spec.config.
+                        The operator manages the metadata quorum.
+                      rule: "false"
+                  controller.quorum.auto.join.enable:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: controller.quorum.auto.join.enable must not be set
+                        in spec.config. The operator manages the metadata quorum.
+                      rule: "false"
+                  controller.quorum.bootstrap.servers:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: controller.quorum.bootstrap.servers must not be set
+                        in spec.config. The operator manages the metadata quorum.
+                      rule: "false"
+                  controller.quorum.voters:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: controller.quorum.voters must not be set in spec.config.
+                        The operator manages the metadata quorum.
+                      rule: "false"
+                  cordoned.log.dirs:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: cordoned.log.dirs must not be set in spec.config. Use
+                        spec.storage.volumes instead.
+                      rule: "false"
+                  dohle.cluster.id:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: dohle.cluster.id must not be set in spec.config. The
+                        operator manages the metadata quorum.
+                      rule: "false"
+                  dohle.initial.controllers:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: dohle.initial.controllers must not be set in spec.config.
+                        The operator manages the metadata quorum.
+                      rule: "false"
+                  early.start.listeners:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: early.start.listeners must not be set in spec.config.
+                        Use spec.listeners instead.
+                      rule: "false"
+                  inter.broker.listener.name:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: inter.broker.listener.name must not be set in spec.config.
+                        Use spec.listeners instead.
+                      rule: "false"
+                  listener.security.protocol.map:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: listener.security.protocol.map must not be set in spec.config.
+                        Use spec.listeners instead.
+                      rule: "false"
+                  listeners:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: listeners must not be set in spec.config. Use spec.listeners
+                        instead.
+                      rule: "false"
+                  log.dir:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: log.dir must not be set in spec.config. Use spec.storage.volumes
+                        instead.
+                      rule: "false"
+                  log.dirs:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: log.dirs must not be set in spec.config. Use spec.storage.volumes
+                        instead.
+                      rule: "false"
+                  metadata.log.dir:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: metadata.log.dir must not be set in spec.config. Use
+                        spec.storage.volumes instead.
+                      rule: "false"
+                  metrics.host:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: metrics.host must not be set in spec.config. Every
+                        broker serves its metrics and probes on port 9404.
+                      rule: "false"
+                  metrics.port:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: metrics.port must not be set in spec.config. Every
+                        broker serves its metrics and probes on port 9404.
+                      rule: "false"
+                  node.id:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: node.id must not be set in spec.config. The operator
+                        assigns the ids and roles of the brokers.
+                      rule: "false"
+                  process.roles:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: process.roles must not be set in spec.config. The operator
+                        assigns the ids and roles of the brokers.
+                      rule: "false"
+                  security.inter.broker.protocol:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: security.inter.broker.protocol must not be set in spec.config.
+                        Use spec.listeners instead.
+                      rule: "false"
                 type: object
-                x-kubernetes-validations:
-                - message: 'node.id, broker.id, process.roles can''t be set here:
-                    the operator numbers the brokers and gives them their roles'
-                  rule: '[''node.id'', ''broker.id'', ''process.roles''].all(k, !(k
-                    in self))'
-                - message: 'controller.listener.names, controller.quorum.voters, controller.quorum.bootstrap.servers,
-                    controller.quorum.auto.join.enable, dohle.cluster.id, dohle.initial.controllers
-                    can''t be set here: the operator puts the quorum together'
-                  rule: '[''controller.listener.names'', ''controller.quorum.voters'',
-                    ''controller.quorum.bootstrap.servers'', ''controller.quorum.auto.join.enable'',
-                    ''dohle.cluster.id'', ''dohle.initial.controllers''].all(k, !(k
-                    in self))'
-                - message: 'listeners, advertised.listeners, listener.security.protocol.map,
-                    early.start.listeners, inter.broker.listener.name, security.inter.broker.protocol
-                    can''t be set here: use spec.listeners'
-                  rule: '[''listeners'', ''advertised.listeners'', ''listener.security.protocol.map'',
-                    ''early.start.listeners'', ''inter.broker.listener.name'', ''security.inter.broker.protocol''].all(k,
-                    !(k in self))'
-                - message: 'log.dirs, log.dir, metadata.log.dir, cordoned.log.dirs
-                    can''t be set here: use spec.storage.volumes'
-                  rule: '[''log.dirs'', ''log.dir'', ''metadata.log.dir'', ''cordoned.log.dirs''].all(k,
-                    !(k in self))'
-                - message: 'broker.rack can''t be set here: use spec.rack.topologyKey'
-                  rule: '[''broker.rack''].all(k, !(k in self))'
-                - message: 'metrics.port, metrics.host can''t be set here: metrics
-                    and probes are served on port 9404 of every broker'
-                  rule: '[''metrics.port'', ''metrics.host''].all(k, !(k in self))'
+                x-kubernetes-preserve-unknown-fields: true
               controllers:
-                description: How many of the brokers vote in the metadata quorum;
-                  if not set, 1 of 1 and 2, 3 of 3 to 6, 5 of 7 and more. They are
-                  chosen by the operator.
+                description: The number of brokers that vote in the metadata quorum,
+                  which must be odd. The operator chooses the voters. If omitted,
+                  there is 1 voter among 1 or 2 brokers, 3 among 3 to 6 brokers, and
+                  5 among more. A larger number that was set before stays in effect.
                 format: int32
                 maximum: 9
                 minimum: 1
                 type: integer
                 x-kubernetes-validations:
-                - message: 'an even number of voters survives no more than one voter
-                    less: take an odd one'
+                - message: The number of voters must be odd, because an additional
+                    voter that makes it even tolerates no additional failure.
                   rule: self % 2 == 1
               dedicatedControllers:
-                description: 'Nodes that are controllers and nothing else (`NAME-controller-1000`
-                  and on). They vote in the metadata quorum, and no broker does. May
-                  be added to a cluster that runs, and removed again: the vote goes
-                  over first, then the brokers are restarted in their new role.'
+                description: 'Runs the metadata quorum on separate nodes, named `NAME-controller-1000`
+                  and upwards, instead of on the brokers. You can add them to a running
+                  cluster: the operator moves the quorum first and then restarts the
+                  brokers in their new role. If omitted, existing dedicated controllers
+                  stay. To remove them, replace this field with `controllers`.'
                 properties:
                   replicas:
-                    default: 3
-                    description: 'How many. It may be changed while the cluster runs:
-                      a new one votes once it has the metadata, one that leaves gives
-                      up its vote first.'
+                    description: The number of dedicated controllers, which must be
+                      odd. You can change it while the cluster runs. A new controller
+                      votes once it has copied the metadata, and a controller that
+                      is removed leaves the quorum first. If omitted, the cluster
+                      keeps its controllers.
                     format: int32
                     maximum: 9
                     minimum: 1
                     type: integer
                     x-kubernetes-validations:
-                    - message: 'an even number of voters survives no more than one
-                        voter less: take an odd one'
+                    - message: The number of voters must be odd, because an additional
+                        voter that makes it even tolerates no additional failure.
                       rule: self % 2 == 1
                   resources:
                     default:
                       requests:
                         cpu: 100m
                         memory: 128Mi
-                    description: What a controller asks for and gets at most (core/v1
-                      ResourceRequirements).
+                    description: The resource requests and limits of each controller
+                      (core/v1 ResourceRequirements).
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   storage:
-                    default: {}
-                    description: 'Where each keeps the metadata: one volume.'
+                    description: Configures the volume on which each controller stores
+                      the metadata. If omitted, the controllers keep their volumes.
                     properties:
                       size:
-                        default: 10Gi
-                        description: How much the volume of each controller holds,
-                          as a Kubernetes quantity. When it gets more, volumes grow
-                          while they are used, if their class allows that; when it
-                          gets less, they are made anew, one controller at a time.
+                        description: The size of each controller's volume, as a Kubernetes
+                          quantity. When you raise it, the volumes grow while they
+                          are in use, if their StorageClass allows that. When you
+                          lower it, the operator replaces one volume at a time. If
+                          omitted, the volumes keep their size.
                         maxLength: 32
-                        type: string
+                        maximum: 999999999999999
+                        minimum: 1
+                        pattern: ^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$
+                        x-kubernetes-int-or-string: true
                         x-kubernetes-validations:
                         - message: must be a size such as 10Gi or 500M
-                          rule: self.matches('^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$')
+                          rule: type(self) in [type(0)] || isQuantity(self)
                       storageClassName:
-                        description: The StorageClass; the cluster's default one if
-                          not set. When it is another one, volumes are made anew,
-                          one controller at a time.
+                        description: The StorageClass of the volumes. When you change
+                          it, the operator replaces one volume at a time. If omitted,
+                          the volumes keep their class, and new controllers use the
+                          default class of the Kubernetes cluster.
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -323,25 +484,25 @@ spec:
                 type: object
               healing:
                 default: {}
-                description: What becomes of brokers that don't come back by themselves.
+                description: Configures how the operator repairs brokers that do not
+                  recover on their own.
                 properties:
                   mode:
                     default: Auto
-                    description: With `Auto` the operator restarts brokers that hang,
-                      deletes Pods by force whose Nodes are gone or out of service,
-                      and replaces claims whose volumes can't be used, if nothing
-                      is lost by that; with `Report` it only says in `status.plan`
-                      and as Degraded what it would do.
+                    description: With `Auto`, the operator restarts brokers that hang,
+                      force-deletes Pods whose Node is gone or out of service, and
+                      replaces claims whose volume is unusable if no data is lost
+                      by that. With `Report`, it only describes these steps in `status.plan`
+                      and in the condition `Degraded`.
                     enum:
                     - Auto
                     - Report
                     type: string
                   replaceAfterSeconds:
                     default: 300
-                    description: For how long a volume may come back, after its Node
-                      or its disk was lost or its data couldn't be used, before its
-                      claim is replaced and the broker fetches what it had from the
-                      others.
+                    description: Sets how long the operator waits for a lost or damaged
+                      volume to recover. After that time it replaces the claim, and
+                      the broker copies its data from the other brokers.
                     format: int32
                     maximum: 604800
                     minimum: 10
@@ -349,25 +510,28 @@ spec:
                 type: object
               hibernated:
                 default: false
-                description: Whether all brokers are stopped. Their volumes are kept,
-                  and the cluster comes back whole.
+                description: If true, the operator stops all brokers and keeps their
+                  volumes. Set it to false to start the cluster again with all its
+                  data.
                 type: boolean
               image:
-                description: The broker's image. If not set, the one that the brokers
-                  run (`status.upgrade.image`), at first the operator's default.
+                description: The container image of the brokers. If omitted, the brokers
+                  keep the image in `status.upgrade.image`, and a new cluster uses
+                  the operator's default.
                 maxLength: 512
                 type: string
               imagePullPolicy:
                 default: IfNotPresent
-                description: When the image is pulled.
+                description: The pull policy for the image.
                 enum:
                 - Always
                 - IfNotPresent
                 - Never
                 type: string
               imagePullSecrets:
-                description: Secrets of the namespace with which the image is pulled
-                  (core/v1 LocalObjectReference).
+                description: The Secrets in this namespace that are used to pull the
+                  image (core/v1 LocalObjectReference). If omitted, the operator adds
+                  none.
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -379,61 +543,64 @@ spec:
                 - name: internal
                   port: 9092
                   type: internal
-                description: What clients connect to. One of them is of type `internal`.
+                description: The listeners that clients connect to. At least one must
+                  have the type `internal`.
                 items:
                   properties:
                     advertisedHost:
-                      description: The host that clients are told to connect to; what
-                        fits the type if not set (the pod's DNS name, the node's address,
-                        the load balancer's). `{id}`, `{pod}`, `{podIP}`, `{nodeIP}`,
-                        `{cluster}` and `{namespace}` in it are replaced.
+                      description: The host that brokers advertise to clients. It
+                        may contain the placeholders `{id}`, `{pod}`, `{podIP}`, `{nodeIP}`,
+                        `{cluster}` and `{namespace}`. If omitted, brokers advertise
+                        the Pod's DNS name, the node's address or the load balancer's
+                        address, depending on `type`.
                       maxLength: 253
                       minLength: 1
                       type: string
                     advertisedPort:
-                      description: The port that clients are told to connect to, a
-                        number or `{nodePort}`; what fits the type if not set.
+                      description: The port that brokers advertise to clients. If
+                        omitted, brokers advertise their node port for the type `nodePort`,
+                        and `port` for the other types.
                       maxLength: 32
-                      type: string
-                      x-kubernetes-validations:
-                      - message: must be a port number; {id} and {nodePort} in it
-                          are replaced
-                        rule: self.matches('^([0-9]|[{]id[}]|[{]nodePort[}])+$')
+                      maximum: 65535
+                      minimum: 1
+                      pattern: ^([0-9]|[{]id[}]|[{]nodePort[}])+$
+                      x-kubernetes-int-or-string: true
                     name:
-                      description: Its name; for Kafka's clients and tools the same
-                        in capitals.
+                      description: The name of the listener. Kafka's clients and tools
+                        see it in upper case.
                       maxLength: 12
                       type: string
                       x-kubernetes-validations:
-                      - message: must be lower case letters and digits, and begin
-                          with a letter
+                      - message: must consist of lower case letters and digits, and
+                          begin with a letter
                         rule: self.matches('^[a-z][a-z0-9]*$')
-                      - message: 'the names controller and metrics are kept for what
-                          every broker serves: choose another one'
+                      - message: The listener names controller and metrics are reserved.
+                          Choose another name.
                         rule: self != 'controller' && self != 'metrics'
                     nodePort:
-                      description: The node port of the bootstrap Service, for type
-                        `nodePort`; Kubernetes chooses one if not set.
+                      description: The node port of the bootstrap Service of a listener
+                        of type `nodePort`. If omitted, Kubernetes chooses a port.
                       format: int32
                       maximum: 65535
                       minimum: 1
                       type: integer
                     port:
                       default: 9092
-                      description: The port of the broker and of the bootstrap Service.
+                      description: The port on each broker and on the bootstrap Service.
                       format: int32
                       maximum: 65535
                       minimum: 1
                       type: integer
                       x-kubernetes-validations:
-                      - message: 'port 9404 is for metrics and 9093 for the controller:
-                          choose another one'
+                      - message: Port 9404 is reserved for metrics and port 9093 for
+                          the controller. Choose another port.
                         rule: self != 9404 && self != 9093
                     type:
                       default: internal
-                      description: 'Who reaches it: `internal` clients in the Kubernetes
-                        cluster, `nodePort` also those that reach its nodes, `loadBalancer`
-                        those that reach the load balancers it asks for.'
+                      description: Selects which clients can connect. `internal` serves
+                        clients in the Kubernetes cluster. `nodePort` also serves
+                        clients that can reach its nodes. `loadBalancer` serves clients
+                        through load balancers.
                       enum:
                       - internal
                       - nodePort
@@ -443,115 +610,121 @@ spec:
                   - name
                   type: object
                   x-kubernetes-validations:
-                  - message: 'nodePort is for listeners of type nodePort: remove it
-                      or set type to nodePort'
+                  - message: nodePort applies only to listeners of type nodePort.
+                      Remove it, or set type to nodePort.
                     rule: '!has(self.nodePort) || self.type == ''nodePort'''
                 maxItems: 8
                 minItems: 1
                 type: array
                 x-kubernetes-list-type: atomic
                 x-kubernetes-validations:
-                - message: 'two listeners have the same name: give each one of its
-                    own'
+                - message: Two listeners have the same name. Give each listener a
+                    unique name.
                   rule: self.all(l, self.exists_one(m, m.name == l.name))
-                - message: 'two listeners have the same port: give each one of its
-                    own'
+                - message: Two listeners have the same port. Give each listener a
+                    unique port.
                   rule: self.all(l, self.exists_one(m, m.port == l.port))
-                - message: 'add a listener of type internal: the brokers and the operator
-                    reach each other through it'
+                - message: Add a listener of type internal, because the brokers and
+                    the operator connect through it.
                   rule: self.exists(l, l.type == 'internal')
               livenessProbe:
                 default: {}
-                description: When a broker that doesn't answer is restarted.
+                description: Configures when Kubernetes restarts a broker that does
+                  not respond.
                 properties:
                   failureThreshold:
                     default: 6
-                    description: How many failures in a row count.
+                    description: The number of consecutive failures after which Kubernetes
+                      acts.
                     format: int32
                     maximum: 1000
                     minimum: 1
                     type: integer
                   periodSeconds:
                     default: 5
-                    description: How often it is asked.
+                    description: The interval between two probes.
                     format: int32
                     maximum: 3600
                     minimum: 1
                     type: integer
                   timeoutSeconds:
                     default: 3
-                    description: How long an answer may take.
+                    description: The time after which a probe without a response fails.
                     format: int32
                     maximum: 3600
                     minimum: 1
                     type: integer
                 type: object
               nodeSelector:
-                additionalProperties:
-                  type: string
-                description: Labels that a broker's node must have.
+                description: The labels that the node of a Pod must have. If omitted,
+                  any node qualifies.
                 maxProperties: 64
                 type: object
+                x-kubernetes-preserve-unknown-fields: true
               paused:
                 default: false
-                description: 'Whether the operator leaves the cluster alone: it goes
-                  on reporting and changes nothing.'
+                description: If true, the operator only reports the status of the
+                  cluster and does not change the cluster.
                 type: boolean
               podMetadata:
-                description: What the pods carry besides the operator's own.
+                description: Labels and annotations that the operator adds to the
+                  Pods.
                 properties:
                   annotations:
-                    additionalProperties:
-                      type: string
-                    description: Annotations to add.
+                    description: Additional annotations. If omitted, there are none.
                     maxProperties: 64
                     type: object
+                    x-kubernetes-preserve-unknown-fields: true
                   labels:
                     additionalProperties:
-                      type: string
-                    description: Labels to add.
+                      x-kubernetes-int-or-string: true
+                    description: Additional labels. If omitted, there are none.
                     maxProperties: 64
                     type: object
                     x-kubernetes-validations:
-                    - message: 'labels that begin with dohle.dev/ or app.kubernetes.io/
-                        are the operator''s: choose another prefix'
+                    - message: The label prefixes dohle.dev/ and app.kubernetes.io/
+                        are reserved for the operator. Choose another prefix.
                       rule: self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))
                 type: object
               priorityClassName:
-                description: The pods' PriorityClass.
+                description: The PriorityClass of the Pods. If omitted, they have
+                  the default priority.
                 maxLength: 253
                 type: string
               rack:
-                description: Where brokers stand.
+                description: Configures rack awareness.
                 properties:
                   topologyKey:
-                    description: The node label whose value is a broker's rack (`broker.rack`),
-                      as `topology.kubernetes.io/zone`.
+                    description: The node label whose value becomes a broker's `broker.rack`,
+                      such as `topology.kubernetes.io/zone`. If omitted, brokers have
+                      no rack.
                     maxLength: 317
                     minLength: 1
                     type: string
                 type: object
               readinessProbe:
                 default: {}
-                description: When a broker is taken out of the Services.
+                description: Configures when Kubernetes removes a broker from the
+                  Services.
                 properties:
                   failureThreshold:
                     default: 6
-                    description: How many failures in a row count.
+                    description: The number of consecutive failures after which Kubernetes
+                      acts.
                     format: int32
                     maximum: 1000
                     minimum: 1
                     type: integer
                   periodSeconds:
                     default: 5
-                    description: How often it is asked.
+                    description: The interval between two probes.
                     format: int32
                     maximum: 3600
                     minimum: 1
                     type: integer
                   timeoutSeconds:
                     default: 3
-                    description: How long an answer may take.
+                    description: The time after which a probe without a response fails.
                     format: int32
                     maximum: 3600
                     minimum: 1
@@ -562,87 +735,96 @@ spec:
                   requests:
                     cpu: 100m
                     memory: 128Mi
-                description: What a broker asks for and gets at most (core/v1 ResourceRequirements).
+                description: The resource requests and limits of each broker (core/v1
+                  ResourceRequirements).
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               roll:
                 default: {}
-                description: How brokers are restarted when what they run with has
-                  changed.
+                description: Configures the rolling restart that follows a change
+                  to the brokers' settings.
                 properties:
                   canary:
                     default: true
-                    description: Whether the operator sends records through a topic
-                      of its own, `__dohle_canary`, while brokers are restarted, and
-                      halts when they don't come back.
+                    description: If true, the operator sends records through the topic
+                      `__dohle_canary` during a rolling restart, and halts the restart
+                      if it cannot read them back.
                     type: boolean
                   maxUnavailable:
                     default: 33%
-                    description: How many brokers are restarted at once at most, as
-                      "33%" of all (rounded up) or as "2". Fewer are where a partition
-                      or the quorum needs it; "1" is one after the other.
+                    description: The largest number of brokers that restart at the
+                      same time, as a number or as a percentage of all brokers, which
+                      is rounded up. The operator restarts fewer brokers if a partition
+                      or the quorum requires it.
                     maxLength: 8
-                    type: string
-                    x-kubernetes-validations:
-                    - message: must be a number such as 2 or a percentage such as
-                        33%
-                      rule: self.matches('^[1-9][0-9]{0,2}%?$')
+                    maximum: 999
+                    minimum: 1
+                    pattern: ^[1-9][0-9]{0,2}%?$
+                    x-kubernetes-int-or-string: true
                   readyTimeoutSeconds:
                     default: 600
-                    description: How long a restarted broker may take until it is
-                      ready; after that the roll halts.
+                    description: Sets how long a restarted broker may take to become
+                      ready before the rolling restart halts.
                     format: int32
                     maximum: 86400
                     minimum: 10
                     type: integer
                 type: object
               serviceMetadata:
-                description: What the Services carry besides the operator's own.
+                description: Labels and annotations that the operator adds to the
+                  Services.
                 properties:
                   annotations:
-                    additionalProperties:
-                      type: string
-                    description: Annotations to add.
+                    description: Additional annotations. If omitted, there are none.
                     maxProperties: 64
                     type: object
+                    x-kubernetes-preserve-unknown-fields: true
                   labels:
                     additionalProperties:
-                      type: string
-                    description: Labels to add.
+                      x-kubernetes-int-or-string: true
+                    description: Additional labels. If omitted, there are none.
                     maxProperties: 64
                     type: object
                     x-kubernetes-validations:
-                    - message: 'labels that begin with dohle.dev/ or app.kubernetes.io/
-                        are the operator''s: choose another prefix'
+                    - message: The label prefixes dohle.dev/ and app.kubernetes.io/
+                        are reserved for the operator. Choose another prefix.
                       rule: self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))
                 type: object
               storage:
                 default: {}
-                description: Where the brokers keep their data.
+                description: Configures the volumes of the brokers. If omitted, the
+                  brokers keep their volumes.
                 properties:
                   autoGrow:
-                    description: Lets the operator grow volumes that get full, each
-                      by itself; `size` is what they have at least. What was grown
-                      stays so when this is removed.
+                    description: Lets the operator grow each volume that is getting
+                      full. `size` is then the minimum size. If omitted, volumes do
+                      not grow automatically, and those that have already grown keep
+                      their size.
                     properties:
                       maxSize:
-                        description: How large a volume gets at most, as a Kubernetes
-                          quantity.
+                        description: The largest size to which a volume grows, as
+                          a Kubernetes quantity. A volume that has already grown beyond
+                          this size is replaced by a smaller one.
                         maxLength: 32
-                        type: string
+                        maximum: 999999999999999
+                        minimum: 1
+                        pattern: ^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$
+                        x-kubernetes-int-or-string: true
                         x-kubernetes-validations:
                         - message: must be a size such as 10Gi or 500M
-                          rule: self.matches('^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$')
+                          rule: type(self) in [type(0)] || isQuantity(self)
                       stepPercent:
                         default: 25
-                        description: By how much of its size it grows at least.
+                        description: The smallest step by which a volume grows, in
+                          percent of its size.
                         format: int32
                         maximum: 1000
                         minimum: 1
                         type: integer
                       whenUsedPercent:
                         default: 80
-                        description: How full a volume is when it grows.
+                        description: A volume grows when more than this percentage
+                          of it is used.
                         format: int32
                         maximum: 99
                         minimum: 1
@@ -652,51 +834,62 @@ spec:
                     type: object
                   deletionPolicy:
                     default: Retain
-                    description: 'What becomes of the claims when the Cluster is deleted:
-                      `Retain` keeps them, so that a Cluster of the same name takes
-                      them up again; `Delete` deletes them with all data.'
+                    description: Selects what happens to the claims when the Cluster
+                      is deleted. `Retain` keeps them, and a new Cluster with the
+                      same name reuses them. `Delete` deletes them with all data.
+                      If omitted, the policy is `Retain`, even if it was `Delete`
+                      before.
                     enum:
                     - Delete
                     - Retain
                     type: string
                   scaleDownPolicy:
                     default: Retain
-                    description: 'What becomes of the claims of a broker that is taken
-                      away: `Retain` keeps them, and a broker that gets its id takes
-                      them up again; `Delete` deletes them, empty as they are by then.'
+                    description: Selects what happens to the claims of a broker that
+                      was drained and removed. `Retain` keeps them, and a later broker
+                      with the same id reuses them. `Delete` deletes them. If omitted,
+                      the policy is `Retain`, even if it was `Delete` before.
                     enum:
                     - Delete
                     - Retain
                     type: string
                   volumes:
-                    default:
-                    - name: data
-                      size: 10Gi
-                    description: The volumes of each broker. Kafka's log directories
-                      are spread over them (`log.dirs`).
+                    description: The volumes of each broker. Each volume holds one
+                      of Kafka's log directories (`log.dirs`). You can add volumes,
+                      but you cannot remove or rename them. If omitted, the brokers
+                      keep their volumes.
                     items:
                       properties:
                         autoGrow:
-                          description: The same as `storage.autoGrow`, for this volume.
+                          description: Overrides `storage.autoGrow` for this volume.
+                            If omitted, `storage.autoGrow` applies, unless its `maxSize`
+                            is lower than that of the removed override. In that case
+                            the override stays in effect.
                           properties:
                             maxSize:
-                              description: How large a volume gets at most, as a Kubernetes
-                                quantity.
+                              description: The largest size to which a volume grows,
+                                as a Kubernetes quantity. A volume that has already
+                                grown beyond this size is replaced by a smaller one.
                               maxLength: 32
-                              type: string
+                              maximum: 999999999999999
+                              minimum: 1
+                              pattern: ^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$
+                              x-kubernetes-int-or-string: true
                               x-kubernetes-validations:
                               - message: must be a size such as 10Gi or 500M
-                                rule: self.matches('^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$')
+                                rule: type(self) in [type(0)] || isQuantity(self)
                             stepPercent:
                               default: 25
-                              description: By how much of its size it grows at least.
+                              description: The smallest step by which a volume grows,
+                                in percent of its size.
                               format: int32
                               maximum: 1000
                               minimum: 1
                               type: integer
                             whenUsedPercent:
                               default: 80
-                              description: How full a volume is when it grows.
+                              description: A volume grows when more than this percentage
+                                of it is used.
                               format: int32
                               maximum: 99
                               minimum: 1
@@ -705,29 +898,34 @@ spec:
                           - maxSize
                           type: object
                         name:
-                          description: The claim of broker N is called `NAME-CLUSTER-N`.
-                            A volume can't be removed.
+                          description: The name of the volume. The claim of broker
+                            N is called `NAME-CLUSTER-N`.
                           maxLength: 20
                           type: string
                           x-kubernetes-validations:
-                          - message: must be lower case letters, digits and dashes,
-                              begin with a letter and not end with a dash
+                          - message: must consist of lower case letters, digits and
+                              dashes, begin with a letter and not end with a dash
                             rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
                         size:
-                          default: 10Gi
-                          description: How much the volume holds, as a Kubernetes
-                            quantity. When it gets more, volumes grow while they are
-                            used, if their class allows that. When it gets less, brokers
-                            are emptied and get a new volume each, one after the other.
+                          description: The size of the volume, as a Kubernetes quantity.
+                            When you raise it, the volumes grow while they are in
+                            use, if their StorageClass allows that. When you lower
+                            it, the operator drains one broker at a time and replaces
+                            its volume. If omitted, the volume keeps its size.
                           maxLength: 32
-                          type: string
+                          maximum: 999999999999999
+                          minimum: 1
+                          pattern: ^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$
+                          x-kubernetes-int-or-string: true
                           x-kubernetes-validations:
                           - message: must be a size such as 10Gi or 500M
-                            rule: self.matches('^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$')
+                            rule: type(self) in [type(0)] || isQuantity(self)
                         storageClassName:
-                          description: The StorageClass; the cluster's default one
-                            if not set. When it changes, brokers are emptied and get
-                            a new volume each, one after the other.
+                          description: The StorageClass of the volume. When you change
+                            it, the operator drains one broker at a time and replaces
+                            its volume. If omitted, the volume keeps its class, and
+                            a new volume uses the default class of the Kubernetes
+                            cluster.
                           maxLength: 253
                           minLength: 1
                           type: string
@@ -741,19 +939,21 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                     x-kubernetes-validations:
-                    - message: 'a volume can''t be removed or renamed, as it holds
-                        data: put it back; new volumes may be added'
+                    - message: A volume cannot be removed or renamed, because it holds
+                        data. Add it to the list again.
                       rule: oldSelf.all(o, self.exists(v, v.name == o.name))
                 type: object
               terminationGracePeriodSeconds:
                 default: 60
-                description: How long a broker may take to stop before it is killed.
+                description: Sets how long a broker may take to shut down before it
+                  is killed.
                 format: int32
                 maximum: 3600
                 minimum: 1
                 type: integer
               tolerations:
-                description: The pods' tolerations (core/v1 Toleration).
+                description: The tolerations of the Pods (core/v1 Toleration). If
+                  omitted, the operator adds none.
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -761,7 +961,9 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               topologySpreadConstraints:
-                description: How the pods are spread (core/v1 TopologySpreadConstraint).
+                description: The topology spread constraints of the Pods (core/v1
+                  TopologySpreadConstraint). If omitted, the operator uses its own
+                  constraints.
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -770,33 +972,34 @@ spec:
                 x-kubernetes-list-type: atomic
               upgrade:
                 default: {}
-                description: How the brokers come to another version.
+                description: Configures how the brokers are upgraded to another version.
                 properties:
                   defaultImage:
                     default: Keep
-                    description: 'What happens to a Cluster that names no `image`
-                      when the operator comes with another one: with `Keep` it runs
-                      what it ran, with `Follow` its brokers are restarted with the
-                      new one.'
+                    description: Selects what happens to a Cluster without `image`
+                      when an upgraded operator has another default image. `Keep`
+                      keeps the current image. `Follow` restarts the brokers with
+                      the new default.
                     enum:
                     - Keep
                     - Follow
                     type: string
                   features:
                     default: Auto
-                    description: '`Auto` raises the feature levels after the soak,
-                      `Manual` when the annotation `dohle.dev/approve` has the id
-                      in `status.upgrade.plan`.'
+                    description: Selects when the feature levels are raised. `Auto`
+                      raises them after `soakSeconds`. `Manual` raises them when the
+                      annotation `dohle.dev/approve` contains the id in `status.upgrade.plan`.
                     enum:
                     - Auto
                     - Manual
                     type: string
                   soakSeconds:
                     default: 86400
-                    description: How long all brokers run a version, with nothing
-                      wrong, before the cluster's feature levels (`metadata.version`
-                      and others) are raised to it. Until then `image` can be set
-                      back to the version before; 0 raises them at once.
+                    description: Sets how long all brokers must run a new version
+                      without problems before the operator raises the feature levels,
+                      such as `metadata.version`. Until then, you can set `image`
+                      back to the previous version. With 0, the operator raises the
+                      levels at once.
                     format: int32
                     maximum: 31536000
                     minimum: 0
@@ -804,37 +1007,41 @@ spec:
                 type: object
             type: object
             x-kubernetes-validations:
-            - message: 'controllers says how many brokers vote, and none does beside
-                dedicatedControllers: remove one of them'
+            - message: controllers and dedicatedControllers cannot both be set, because
+                no broker votes in a cluster with dedicated controllers. Remove one
+                of the two fields.
               rule: '!has(self.controllers) || !has(self.dedicatedControllers)'
           status:
-            description: What is there. Written by the operator.
+            description: The observed state of the Cluster. The operator writes it.
             properties:
               autoscaling:
-                description: What `spec.autoscaling` comes to.
+                description: The latest decision of the autoscaler.
                 properties:
                   lastScaleTime:
-                    description: When the number was last changed.
+                    description: The time at which the autoscaler last changed the
+                      number.
                     format: date-time
                     type: string
                   message:
-                    description: Why, in a sentence, with the figures as they were
-                      then.
+                    description: An explanation with the measurements at the time
+                      of the decision.
                     type: string
                   reason:
-                    description: Why, in one word for programs.
+                    description: The reason as one CamelCase word, for use by programs.
                     type: string
                   since:
-                    description: Since when it is so.
+                    description: The time at which the autoscaler first made this
+                      decision.
                     format: date-time
                     type: string
                   wanted:
-                    description: How many the load asks for.
+                    description: The number of brokers or partitions that the load
+                      needs.
                     format: int32
                     type: integer
                 type: object
               balance:
-                description: Plans that even out loads, by id.
+                description: 'The ids of balancing plans, for `balance.mode: Approve`.'
                 properties:
                   finished:
                     description: The last plan that was approved and carried out.
@@ -845,32 +1052,32 @@ spec:
                     type: string
                 type: object
               brokers:
-                description: Every broker.
+                description: Describes each broker.
                 items:
                   properties:
                     bytes:
-                      description: Bytes that they take on its volumes.
+                      description: The total size of the broker's replicas in bytes.
                       format: int64
                       type: integer
                     id:
-                      description: Its number (`node.id`).
+                      description: The broker's id (`node.id`).
                       format: int32
                       type: integer
                     leaders:
-                      description: Partitions that it leads.
+                      description: The number of partitions that the broker leads.
                       format: int64
                       type: integer
                     node:
-                      description: The Node that it runs on.
+                      description: The Node on which the broker runs.
                       type: string
                     pod:
-                      description: Its Pod.
+                      description: The name of the broker's Pod.
                       type: string
                     ready:
-                      description: Whether it serves clients.
+                      description: True if the broker serves clients.
                       type: boolean
                     replicas:
-                      description: Partitions that it holds.
+                      description: The number of replicas on the broker.
                       format: int64
                       type: integer
                     version:
@@ -887,29 +1094,29 @@ spec:
                 description: Kafka's id of the cluster.
                 type: string
               conditions:
-                description: 'What holds of it, and why: `Ready`, `Progressing`, `Degraded`.'
+                description: The conditions of the resource, such as `Ready` and `Progressing`.
                 items:
                   properties:
                     lastTransitionTime:
-                      description: When its status last changed.
+                      description: The time at which the condition's status last changed.
                       format: date-time
                       type: string
                     message:
-                      description: Why, in a sentence, with the remedy if there is
-                        one.
+                      description: An explanation for people, with the remedy if there
+                        is one.
                       type: string
                     observedGeneration:
-                      description: The generation of the object that it speaks of.
+                      description: The generation of the spec that the condition describes.
                       format: int64
                       type: integer
                     reason:
-                      description: Why, in one word for programs.
+                      description: The reason as one CamelCase word, for use by programs.
                       type: string
                     status:
-                      description: Whether it holds.
+                      description: Whether the condition is true.
                       type: string
                     type:
-                      description: What it is about, as `Ready`.
+                      description: The type of the condition, such as `Ready`.
                       type: string
                   required:
                   - type
@@ -952,18 +1159,45 @@ spec:
                 x-kubernetes-list-map-keys:
                 - id
                 x-kubernetes-list-type: map
+              effective:
+                description: The values in effect for the fields that keep their value
+                  when they are omitted. The object has the same structure as `spec`.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              faultTolerance:
+                description: Reports which topics depend on a single broker.
+                properties:
+                  topics:
+                    description: The first 50 of those topics, sorted by name.
+                    items:
+                      properties:
+                        message:
+                          description: Explains why the topic is at risk.
+                          type: string
+                        name:
+                          description: The name of the Kafka topic.
+                          type: string
+                      type: object
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  topicsAtRisk:
+                    description: The number of topics that the failure of one broker
+                      would take offline or close to producers that use `acks=all`.
+                    format: int64
+                    type: integer
+                type: object
               listeners:
-                description: Where clients connect.
+                description: The addresses to which clients connect.
                 items:
                   properties:
                     bootstrap:
-                      description: What clients take as `bootstrap.servers`.
+                      description: The address that clients use as `bootstrap.servers`.
                       type: string
                     name:
-                      description: The listener of the spec.
+                      description: The name of the listener in the spec.
                       type: string
                     type:
-                      description: Its type.
+                      description: The type of the listener.
                       type: string
                   required:
                   - name
@@ -973,76 +1207,80 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: The generation of the spec that this is about.
+                description: The generation of the spec that this status describes.
                 format: int64
                 type: integer
               offlinePartitions:
-                description: Partitions that have no leader.
+                description: The number of partitions that have no leader.
                 format: int64
                 type: integer
               phase:
-                description: All of it in one word.
+                description: Summarises the conditions in one word.
                 type: string
               plan:
-                description: What the operator will do next, in this order, and why.
+                description: The operator's next steps, in order.
                 items:
                   properties:
                     action:
-                      description: What is done, in one word.
+                      description: The kind of step, such as `RestartBroker`.
                       type: string
                     blockedBy:
-                      description: What it waits for, if it does.
+                      description: Explains why the step has to wait. It is absent
+                        if the step can run.
                       type: string
                     object:
-                      description: To what, as `Pod/NAME`.
+                      description: The object that the step changes, such as `Pod/NAME`.
                       type: string
                     reason:
-                      description: Why.
+                      description: Explains why the step is needed.
                       type: string
                   type: object
                 type: array
                 x-kubernetes-list-type: atomic
               readyReplicas:
-                description: Brokers that serve clients.
+                description: The number of brokers that serve clients.
                 format: int32
                 type: integer
               replicas:
-                description: Brokers that have a pod.
+                description: The number of brokers that have a Pod.
                 format: int32
                 type: integer
               selector:
-                description: The labels of the pods, for the scale subresource.
+                description: The label selector of the broker Pods, for the scale
+                  subresource.
                 type: string
               underReplicatedPartitions:
-                description: Partitions that lack replicas in sync.
+                description: The number of partitions with a replica that is out of
+                  sync. Replicas that are still being added do not count.
                 format: int64
                 type: integer
               upgrade:
-                description: What the brokers run.
+                description: Describes the image and the feature levels of the brokers.
                 properties:
                   availableImage:
                     description: The image that the operator came with, if the brokers
                       run another one and `spec.image` isn't set.
                     type: string
                   image:
-                    description: The last image that all brokers ran and were ready
-                      with.
+                    description: The most recent image with which all brokers were
+                      ready.
                     type: string
                   images:
-                    description: The last images that all brokers ran, the present
-                      one last.
+                    description: The most recent images that all brokers have run.
+                      The current image comes last.
                     items:
                       properties:
                         image:
-                          description: The image.
+                          description: The name of the image.
                           type: string
                         levels:
                           additionalProperties:
                             type: string
-                          description: The highest levels that it serves, by feature.
+                          description: The highest level that the image supports for
+                            each feature.
                           type: object
                         version:
-                          description: The version of its broker.
+                          description: The version of the broker in the image.
                           type: string
                       required:
                       - image
@@ -1055,26 +1293,27 @@ spec:
                     description: The feature levels that are in force.
                     type: object
                   levelsOf:
-                    description: 'The version whose levels they are: brokers can''t
-                      go back before it.'
+                    description: The version to which the feature levels were last
+                      raised. Brokers cannot return to an older version.
                     type: string
                   plan:
-                    description: The id of the levels that wait to be raised.
+                    description: The id with which a pending raise of the feature
+                      levels can be approved.
                     type: string
                   since:
-                    description: Since when all brokers run it.
+                    description: The time since which all brokers have run that image.
                     format: date-time
                     type: string
                   version:
-                    description: The version that it is.
+                    description: The version of the broker in that image.
                     type: string
                 type: object
             type: object
         type: object
         x-kubernetes-validations:
-        - message: 'a Cluster''s name is at most 40 lower case letters, digits and
-            dashes, and begins with a letter, as Services are named after it: choose
-            another name'
+        - message: A Cluster's name must be at most 40 lower case letters, digits
+            and dashes and begin with a letter, because Services are named after it.
+            Choose another name.
           rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name)
             <= 40
     served: true
@@ -1147,54 +1386,60 @@ spec:
           metadata:
             type: object
           spec:
-            description: What is asked for.
+            description: The desired state of the topic.
             properties:
               adoptionPolicy:
                 default: Adopt
-                description: 'What becomes of a topic that is there before its resource:
-                  `Adopt` takes it over and changes what differs, `Refuse` leaves
-                  it alone and says so.'
+                description: Selects what happens if the topic already exists. `Adopt`
+                  manages it from now on, and `Refuse` leaves it unchanged and reports
+                  `AdoptionRefused`. If omitted, it is `Adopt`. A topic that another
+                  Topic manages is never adopted.
                 enum:
                 - Adopt
                 - Refuse
                 type: string
               autoscaling:
-                description: Lets the operator add partitions, from `partitions` on,
-                  as the load asks for. It never takes any away.
+                description: Lets the operator add partitions when the load needs
+                  them. The operator never removes partitions. If omitted, the topic
+                  keeps the partitions that it has.
                 properties:
                   keyOrder:
                     default: Strict
-                    description: 'What is promised to consumers that rely on the order
-                      of the records of a key. `Strict`: all of a key are in one partition,
-                      so a topic that has had a record doesn''t grow; its status says
-                      what the load asks for. `Relaxed`: records that come after a
-                      growth may lie in another partition than older ones of their
-                      key. Choose it for records without keys, too.'
+                    description: Whether the records of one key must stay in one partition.
+                      With `Strict`, autoscaling does not add partitions once the
+                      topic has received a record, and the status shows how many the
+                      load would need. With `Relaxed`, new records of a key may go
+                      to another partition than its older records. Choose `Relaxed`
+                      for records without keys. If omitted, it is `Strict`.
                     enum:
                     - Strict
                     - Relaxed
                     type: string
                   maxPartitions:
-                    description: How many partitions it may come to have.
+                    description: The number of partitions at which autoscaling stops.
                     format: int32
                     maximum: 10000
                     minimum: 1
                     type: integer
                   targetBytesPerSecondPerPartition:
-                    description: What producers may bring each partition in a second,
-                      as a Kubernetes quantity (`10Mi`). What they bring beyond that
-                      for a minute, or twice as much for some seconds, makes the topic
-                      grow.
+                    description: The produce rate that one partition should handle,
+                      as a Kubernetes quantity such as `10Mi`. The operator adds partitions
+                      when the rate exceeds the target for a minute, or twice the
+                      target for a few seconds. If omitted, the produce rate does
+                      not add partitions.
                     maxLength: 32
-                    type: string
+                    maximum: 999999999999999
+                    minimum: 1
+                    pattern: ^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$
+                    x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: must be a size such as 10Gi or 500M
-                      rule: self.matches('^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$')
+                      rule: type(self) in [type(0)] || isQuantity(self)
                   targetLagSeconds:
-                    description: 'How many seconds a consumer group may be behind.
-                      It makes the topic grow only if that can help: if the group
-                      has a consumer for each partition, all get on, and most are
-                      behind.'
+                    description: 'The lag in seconds that a consumer group may have.
+                      The operator adds partitions only if that can help: the group
+                      has a consumer for each partition, all partitions make progress,
+                      and most of them lag. If omitted, lag does not add partitions.'
                     format: int32
                     maximum: 86400
                     minimum: 1
@@ -1207,60 +1452,69 @@ spec:
                     or both: without a target nothing grows'
                   rule: has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)
               bootstrapServers:
-                description: 'In place of `cluster`: the addresses of any Kafka cluster,
-                  as `host:port,host:port`. It can''t be changed.'
+                description: The addresses of any Kafka cluster, as `host:port,host:port`.
+                  Omit it if you set `cluster`. It cannot be changed or removed.
                 maxLength: 1024
                 type: string
                 x-kubernetes-validations:
                 - message: must be addresses as host:port,host:port
                   rule: self.matches('^([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5}(,([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5})*$')
               cluster:
-                description: The Cluster in the same namespace that has the topic.
-                  It can't be changed.
+                description: The name of the Cluster in the same namespace that holds
+                  the topic. Omit it only if you set `bootstrapServers`. It cannot
+                  be changed or removed.
                 maxLength: 40
                 type: string
                 x-kubernetes-validations:
-                - message: must be lower case letters, digits and dashes, begin with
-                    a letter and not end with a dash
+                - message: must consist of lower case letters, digits and dashes,
+                    begin with a letter and not end with a dash
                   rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               config:
-                additionalProperties:
-                  x-kubernetes-int-or-string: true
-                description: Kafka's topic properties, as `retention.ms`; `true`,
-                  `false` and decimals stand in quotes. What isn't named has the cluster's
-                  default.
+                description: Kafka's topic properties, such as `retention.ms`. An
+                  omitted property has the brokers' default, unless that default would
+                  delete records sooner than the topic's present value. In that case
+                  the topic keeps its value, and `status.keptConfig` lists it. To
+                  shorten retention, set the property explicitly.
                 maxProperties: 128
                 type: object
+                x-kubernetes-preserve-unknown-fields: true
               deletionPolicy:
-                default: Delete
-                description: 'What becomes of the topic when the resource is deleted:
-                  `Delete` deletes it with all data, `Retain` leaves it as it is.'
+                description: Selects what happens when this resource is deleted. `Delete`
+                  deletes the topic with all its records, and `Retain` keeps it. If
+                  omitted, a topic that this resource created is deleted and an adopted
+                  topic is retained. Removing `Retain` keeps `Retain` in effect. `status.deletionPolicy`
+                  shows the policy in effect.
                 enum:
                 - Delete
                 - Retain
                 type: string
               partitions:
-                default: 1
-                description: How many partitions. They can become more, never fewer.
+                description: The number of partitions. It can be raised but not lowered.
+                  If omitted, a new topic gets one partition, and an existing topic
+                  keeps its partitions.
                 format: int32
                 maximum: 10000
                 minimum: 1
                 type: integer
                 x-kubernetes-validations:
-                - message: 'partitions can''t become fewer, as Kafka can''t remove
-                    any: put the old number back or a greater one, or delete the Topic
-                    and make it again'
+                - message: 'partitions can''t become fewer, because Kafka cannot remove
+                    partitions: restore the previous number, or create a new topic'
                   rule: self >= oldSelf
               replicas:
-                default: 1
-                description: How many brokers hold each partition.
+                description: 'The number of brokers that hold each partition. If omitted,
+                  the topic gets the cluster''s default: `default.replication.factor`
+                  in the Cluster''s `config`, or otherwise 3, but no more than there
+                  are brokers. With `bootstrapServers`, the default is the brokers''
+                  `default.replication.factor`. The topic gains replicas when that
+                  default rises, and keeps them when the default falls or this field
+                  is removed. Only an explicit lower number removes replicas.'
                 format: int32
                 maximum: 1000
                 minimum: 1
                 type: integer
               topicName:
-                description: The topic's name, if it isn't the resource's. It can't
-                  be changed.
+                description: The name of the topic in Kafka. If omitted, it is the
+                  name of this resource. It cannot be changed or removed.
                 maxLength: 249
                 type: string
                 x-kubernetes-validations:
@@ -1268,88 +1522,96 @@ spec:
                   rule: self.matches('^[-._a-zA-Z0-9]+$')
                 - message: 'a topic can''t be called . or ..: choose another topicName'
                   rule: self != '.' && self != '..'
-                - message: 'topics whose names begin with __ are the brokers'' own:
-                    choose another topicName'
+                - message: 'names that begin with __ are reserved for Kafka''s internal
+                    topics: choose another topicName'
                   rule: '!self.startsWith(''__'')'
             type: object
             x-kubernetes-validations:
-            - message: set either cluster, the name of a Cluster in this namespace,
-                or bootstrapServers, the addresses of any Kafka cluster; not both
+            - message: set either cluster (the name of a Cluster in this namespace)
+                or bootstrapServers (the addresses of any Kafka cluster), but not
+                both
               rule: has(self.cluster) != has(self.bootstrapServers)
-            - message: 'cluster can''t be changed: put the old one back, or make another
-                Topic'
+            - message: 'cluster can''t be changed: restore the previous value, or
+                create another Topic'
               rule: has(self.cluster) == has(oldSelf.cluster) && (!has(self.cluster)
                 || self.cluster == oldSelf.cluster)
-            - message: 'bootstrapServers can''t be changed: put the old ones back,
-                or make another Topic'
+            - message: 'bootstrapServers can''t be changed: restore the previous value,
+                or create another Topic'
               rule: has(self.bootstrapServers) == has(oldSelf.bootstrapServers) &&
                 (!has(self.bootstrapServers) || self.bootstrapServers == oldSelf.bootstrapServers)
-            - message: 'topicName can''t be changed, as Kafka can''t rename topics:
-                put the old one back, or make another Topic'
+            - message: 'topicName can''t be changed, because Kafka cannot rename topics:
+                restore the previous value, or create another Topic'
               rule: has(self.topicName) == has(oldSelf.topicName) && (!has(self.topicName)
                 || self.topicName == oldSelf.topicName)
-            - message: 'autoscaling.maxPartitions is less than partitions: raise it'
-              rule: '!has(self.autoscaling) || self.autoscaling.maxPartitions >= self.partitions'
+            - message: 'autoscaling.maxPartitions is less than partitions: raise maxPartitions'
+              rule: '!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions
+                >= self.partitions'
           status:
-            description: What is there. Written by the operator.
+            description: The observed state of the topic. The operator writes it.
             properties:
               autoscaling:
-                description: What `spec.autoscaling` comes to.
+                description: The latest decision of the autoscaler.
                 properties:
                   lastScaleTime:
-                    description: When the number was last changed.
+                    description: The time at which the autoscaler last changed the
+                      number.
                     format: date-time
                     type: string
                   message:
-                    description: Why, in a sentence, with the figures as they were
-                      then.
+                    description: An explanation with the measurements at the time
+                      of the decision.
                     type: string
                   reason:
-                    description: Why, in one word for programs.
+                    description: The reason as one CamelCase word, for use by programs.
                     type: string
                   since:
-                    description: Since when it is so.
+                    description: The time at which the autoscaler first made this
+                      decision.
                     format: date-time
                     type: string
                   wanted:
-                    description: How many the load asks for.
+                    description: The number of brokers or partitions that the load
+                      needs.
                     format: int32
                     type: integer
                 type: object
               bytes:
-                description: Bytes that it takes on disk, all replicas together.
+                description: The size of all replicas on disk, in bytes.
                 format: int64
                 type: integer
               bytesInPerSecond:
-                description: Bytes written to it each second.
+                description: The bytes per second that producers write.
                 type: number
               bytesOutPerSecond:
-                description: Bytes read from it each second.
+                description: The bytes per second that consumers read.
                 type: number
+              clusterId:
+                description: The id of the Kafka cluster.
+                type: string
               conditions:
-                description: 'What holds of it, and why: `Ready`, `Progressing`, `Degraded`.'
+                description: The conditions of the resource, such as `Ready` and `Progressing`.
                 items:
                   properties:
                     lastTransitionTime:
-                      description: When its status last changed.
+                      description: The time at which the condition's status last changed.
                       format: date-time
                       type: string
                     message:
-                      description: Why, in a sentence, with the remedy if there is
-                        one.
+                      description: An explanation for people, with the remedy if there
+                        is one.
                       type: string
                     observedGeneration:
-                      description: The generation of the object that it speaks of.
+                      description: The generation of the spec that the condition describes.
                       format: int64
                       type: integer
                     reason:
-                      description: Why, in one word for programs.
+                      description: The reason as one CamelCase word, for use by programs.
                       type: string
                     status:
-                      description: Whether it holds.
+                      description: Whether the condition is true.
                       type: string
                     type:
-                      description: What it is about, as `Ready`.
+                      description: The type of the condition, such as `Ready`.
                       type: string
                   required:
                   - type
@@ -1359,40 +1621,53 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              deletionPolicy:
+                description: The deletion policy that is in effect.
+                type: string
+              keptConfig:
+                additionalProperties:
+                  type: string
+                description: Properties that `spec.config` omits and that the topic
+                  keeps, because the brokers' defaults would delete records sooner.
+                type: object
               largestLag:
                 description: The consumer group that is furthest behind.
                 properties:
                   group:
-                    description: The consumer group.
+                    description: The name of the consumer group.
                     type: string
                   records:
-                    description: Records that it has yet to read.
+                    description: The number of records that the group has not read.
                     format: int64
                     type: integer
                   seconds:
-                    description: How old the oldest of them is.
+                    description: The age of the oldest unread record in seconds.
                     type: number
                 type: object
               observedGeneration:
-                description: The generation of the spec that this is about.
+                description: The generation of the spec that this status describes.
                 format: int64
                 type: integer
+              origin:
+                description: Whether this resource created the topic or adopted it.
+                  It is absent if an earlier version of the operator did so.
+                type: string
               partitions:
-                description: Partitions that it has.
+                description: The number of partitions.
                 format: int32
                 type: integer
               recordsInPerSecond:
-                description: Records written to it each second.
+                description: The records per second that producers write.
                 type: number
               replicas:
-                description: Replicas that its partitions have.
+                description: The number of replicas that every partition has at least.
                 format: int32
                 type: integer
               topicId:
-                description: Kafka's id of the topic.
+                description: The id of the topic, if this resource manages the topic.
                 type: string
               topicName:
-                description: The topic's name.
+                description: The name of the topic in Kafka.
                 type: string
             type: object
         required:

@@ -803,7 +803,7 @@ spec:
                 - message: controllers and dedicatedControllers cannot both be set, because no broker votes in a cluster with dedicated controllers. Remove one of the two fields.
                   rule: "!has(self.controllers) || !has(self.dedicatedControllers)"
             status:
-              description: What is there. Written by the operator.
+              description: The observed state of the Cluster. The operator writes it.
               properties:
                 autoscaling:
                   description: The latest decision of the autoscaler.
@@ -828,7 +828,7 @@ spec:
                       type: integer
                   type: object
                 balance:
-                  description: Plans that even out loads, by id.
+                  description: "The ids of balancing plans, for `balance.mode: Approve`."
                   properties:
                     finished:
                       description: The last plan that was approved and carried out.
@@ -838,32 +838,32 @@ spec:
                       type: string
                   type: object
                 brokers:
-                  description: Every broker.
+                  description: Describes each broker.
                   items:
                     properties:
                       bytes:
-                        description: Bytes that they take on its volumes.
+                        description: The total size of the broker's replicas in bytes.
                         format: int64
                         type: integer
                       id:
-                        description: Its number (`node.id`).
+                        description: The broker's id (`node.id`).
                         format: int32
                         type: integer
                       leaders:
-                        description: Partitions that it leads.
+                        description: The number of partitions that the broker leads.
                         format: int64
                         type: integer
                       node:
-                        description: The Node that it runs on.
+                        description: The Node on which the broker runs.
                         type: string
                       pod:
-                        description: Its Pod.
+                        description: The name of the broker's Pod.
                         type: string
                       ready:
-                        description: Whether it serves clients.
+                        description: True if the broker serves clients.
                         type: boolean
                       replicas:
-                        description: Partitions that it holds.
+                        description: The number of replicas on the broker.
                         format: int64
                         type: integer
                       version:
@@ -970,17 +970,17 @@ spec:
                       type: integer
                   type: object
                 listeners:
-                  description: Where clients connect.
+                  description: The addresses to which clients connect.
                   items:
                     properties:
                       bootstrap:
-                        description: What clients take as `bootstrap.servers`.
+                        description: The address that clients use as `bootstrap.servers`.
                         type: string
                       name:
-                        description: The listener of the spec.
+                        description: The name of the listener in the spec.
                         type: string
                       type:
-                        description: Its type.
+                        description: The type of the listener.
                         type: string
                     required:
                       - name
@@ -990,73 +990,73 @@ spec:
                     - name
                   x-kubernetes-list-type: map
                 observedGeneration:
-                  description: The generation of the spec that this is about.
+                  description: The generation of the spec that this status describes.
                   format: int64
                   type: integer
                 offlinePartitions:
-                  description: Partitions that have no leader.
+                  description: The number of partitions that have no leader.
                   format: int64
                   type: integer
                 phase:
-                  description: All of it in one word.
+                  description: Summarises the conditions in one word.
                   type: string
                 plan:
-                  description: What the operator will do next, in this order, and why.
+                  description: The operator's next steps, in order.
                   items:
                     properties:
                       action:
-                        description: What is done, in one word.
+                        description: The kind of step, such as `RestartBroker`.
                         type: string
                       blockedBy:
-                        description: What it waits for, if it does.
+                        description: Explains why the step has to wait. It is absent if the step can run.
                         type: string
                       object:
-                        description: To what, as `Pod/NAME`.
+                        description: The object that the step changes, such as `Pod/NAME`.
                         type: string
                       reason:
-                        description: Why.
+                        description: Explains why the step is needed.
                         type: string
                     type: object
                   type: array
                   x-kubernetes-list-type: atomic
                 readyReplicas:
-                  description: Brokers that serve clients.
+                  description: The number of brokers that serve clients.
                   format: int32
                   type: integer
                 replicas:
-                  description: Brokers that have a pod.
+                  description: The number of brokers that have a Pod.
                   format: int32
                   type: integer
                 selector:
-                  description: The labels of the pods, for the scale subresource.
+                  description: The label selector of the broker Pods, for the scale subresource.
                   type: string
                 underReplicatedPartitions:
-                  description: Partitions that lack replicas in sync.
+                  description: The number of partitions with a replica that is out of sync. Replicas that are still being added do not count.
                   format: int64
                   type: integer
                 upgrade:
-                  description: What the brokers run.
+                  description: Describes the image and the feature levels of the brokers.
                   properties:
                     availableImage:
                       description: The image that the operator came with, if the brokers run another one and `spec.image` isn't set.
                       type: string
                     image:
-                      description: The last image that all brokers ran and were ready with.
+                      description: The most recent image with which all brokers were ready.
                       type: string
                     images:
-                      description: The last images that all brokers ran, the present one last.
+                      description: The most recent images that all brokers have run. The current image comes last.
                       items:
                         properties:
                           image:
-                            description: The image.
+                            description: The name of the image.
                             type: string
                           levels:
                             additionalProperties:
                               type: string
-                            description: The highest levels that it serves, by feature.
+                            description: The highest level that the image supports for each feature.
                             type: object
                           version:
-                            description: The version of its broker.
+                            description: The version of the broker in the image.
                             type: string
                         required:
                           - image
@@ -1069,17 +1069,17 @@ spec:
                       description: The feature levels that are in force.
                       type: object
                     levelsOf:
-                      description: "The version whose levels they are: brokers can't go back before it."
+                      description: The version to which the feature levels were last raised. Brokers cannot return to an older version.
                       type: string
                     plan:
-                      description: The id of the levels that wait to be raised.
+                      description: The id with which a pending raise of the feature levels can be approved.
                       type: string
                     since:
-                      description: Since when all brokers run it.
+                      description: The time since which all brokers have run that image.
                       format: date-time
                       type: string
                     version:
-                      description: The version that it is.
+                      description: The version of the broker in that image.
                       type: string
                   type: object
               type: object

@@ -14,10 +14,16 @@
 
 #include "lib/http/http_server.h"
 #include "lib/kafka/client/test_broker.h"
+#include "lib/kafka/messages/describe_cluster_request.h"
+#include "lib/kafka/messages/describe_cluster_response.h"
 #include "lib/kafka/messages/describe_log_dirs_request.h"
 #include "lib/kafka/messages/describe_log_dirs_response.h"
+#include "lib/kafka/messages/list_partition_reassignments_request.h"
+#include "lib/kafka/messages/list_partition_reassignments_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
+#include "operator/reconcile/cluster/test_objects.h"
+#include "operator/resources/names.h"
 #include "tests/operator/api_world.h"
 
 namespace dohle::tests {
@@ -49,7 +55,8 @@ class BrokerScalerTest : public ApiWorld, public testing::Test {
         std::make_unique<reconcile::autoscaling::BrokerScaler>(reconcile::autoscaling::BrokerScaler::Parts{
             node_.env(), executor_, *store_, events_, kafka_, clusters_,
             [this](const k8s::ObjectName&) { return pages_; },
-            [this](const k8s::ObjectName&) { return kafka_address_; }, [] { return true; }});
+            [this](const k8s::ObjectName&) { return kafka_address_; }, [] { return true; },
+            [this](const k8s::ObjectName& name) { return reconcile::AsAsked(*clusters_.Get(name)); }});
     Do(scaler_->Run(scaler_stop_.get()));
   }
 
@@ -80,6 +87,7 @@ class BrokerScalerTest : public ApiWorld, public testing::Test {
     broker_->On<kafka::MetadataRequest, kafka::MetadataResponse>(
         [replicas](const kafka::MetadataRequest&, int16_t) {
           kafka::MetadataResponse response;
+          response.controller_id = 0;
           for (int32_t id = 0; id < 3; ++id) {
             auto& broker = response.brokers.emplace_back();
             broker.node_id = id;
@@ -96,11 +104,27 @@ class BrokerScalerTest : public ApiWorld, public testing::Test {
         [disk_share](const kafka::DescribeLogDirsRequest&, int16_t) {
           kafka::DescribeLogDirsResponse response;
           auto& dir = response.results.emplace_back();
+          dir.log_dir = kafka::Text(fmt::format("{}/data/log", resources::kDataMountPath));
           dir.total_bytes = int64_t{1} << 30;
           dir.usable_bytes = static_cast<int64_t>((1 - disk_share) * static_cast<double>(dir.total_bytes));
           return std::optional(response);
         });
+    ServeMembership();
     kafka_address_ = fmt::format("kafka:{}", kKafkaPort);
+  }
+
+  // Reports three registered brokers and no reassignment.
+  void ServeMembership() {
+    broker_->On<kafka::DescribeClusterRequest, kafka::DescribeClusterResponse>(
+        [](const kafka::DescribeClusterRequest&, int16_t) {
+          kafka::DescribeClusterResponse response;
+          for (int32_t id = 0; id < 3; ++id) response.brokers.emplace_back().broker_id = id;
+          return std::optional(response);
+        });
+    broker_->On<kafka::ListPartitionReassignmentsRequest, kafka::ListPartitionReassignmentsResponse>(
+        [](const kafka::ListPartitionReassignmentsRequest&, int16_t) {
+          return std::optional(kafka::ListPartitionReassignmentsResponse());
+        });
   }
 
   // As a ClusterReconciler leaves it when nothing is in the way of anything.

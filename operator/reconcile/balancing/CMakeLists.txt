@@ -7,5 +7,6 @@ dohle_library(reconcile_balancing
 dohle_test(reconcile_balancing_test
   SRCS balance_plan_test.cc balance_property_test.cc copy_permits_test.cc fair_shares_test.cc traffic_goal_test.cc traffic_history_test.cc
        traffic_page_test.cc
-  DEPS reconcile_balancing env_sim)
+  DEPS reconcile_balancing env_sim
+  TIMEOUT 600)
 target_compile_definitions(reconcile_balancing_test PRIVATE DOHLE_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")

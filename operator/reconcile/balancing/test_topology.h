@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "lib/base/check.h"
+#include "lib/base/test_sanitized.h"
 #include "operator/reconcile/balancing/balance_goals.h"
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/kafka/topology.h"
@@ -37,7 +38,9 @@ inline int Below(std::mt19937_64& random, int bound) {
 // failure.
 inline void RunSeeds(int count, void (*run)(std::mt19937_64& random)) {
   const char* only = std::getenv("DOHLE_SEED");
-  for (int seed = 1; seed <= count; ++seed) {
+  // A sanitizer slows the planner down so much that only every fourth seed is run.
+  const int step = kSanitized && only == nullptr ? 4 : 1;
+  for (int seed = 1; seed <= count; seed += step) {
     if (only != nullptr && seed != std::atoi(only)) continue;
     SCOPED_TRACE(fmt::format("DOHLE_SEED={}", seed));
     std::mt19937_64 random(static_cast<uint64_t>(seed));

@@ -102,10 +102,10 @@ TEST_F(ClusterRollTest, LeadersComeBackBeforeAll) {
   RollPlan roll;
   roll.waits = "leaders first";
   roll.leaders_to_return = {{"t", 3}, {"t", 4}};
-  EXPECT_TRUE(
-      Applied(roll).starts_with("ElectLeaders Cluster/quickstart: 2 partitions are not led by their preferred "
-                                "replicas, for example "
-                                "t-3\n"))
+  EXPECT_TRUE(Applied(roll).starts_with(
+      "ElectLeaders Cluster/quickstart: 2 partitions are not led by their preferred "
+      "replicas, for example "
+      "t-3\n"))
       << Applied(roll);
 }
 

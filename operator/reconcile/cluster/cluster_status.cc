@@ -140,11 +140,11 @@ std::vector<Verdict> Problems(const ClusterSighting& s, bool catches_up) {
     problems.push_back(
         {true, kReasonRollHalted, fmt::format("The rolling restart has halted: {}", s.roll_halted)});
   }
-  // Many steps are blocked for as long as no broker answers, which also happens when the controller changes.
+  // Many steps are blocked for a moment while the controller changes or replicas catch up.
   if (const PlannedStep* step = FirstBlocked(s)) {
     problems.push_back({true, step->degraded_as.empty() ? kReasonBlocked : step->degraded_as,
                         fmt::format("{}: {}", step->shown.object, step->shown.blocked_by),
-                        !s.facts_status.ok() || s.operation.has_value()});
+                        !s.facts_status.ok() || s.operation.has_value() || catches_up});
   }
   if (AllReady(s) && !s.pods.empty() && !s.facts_status.ok()) problems.push_back(Unreachable(s));
   // Partitions go offline while a cluster starts or hibernates, and that is expected.

@@ -173,7 +173,7 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Topi
     return;
   }
   if (!spec.replicas) replicas = std::min(replicas, world.brokers);
-  if (replicas > world.brokers) {
+  if (world.brokers > 0 && replicas > world.brokers) {
     return Refuse(decision, input, world, reason::kTooFewBrokers,
                   fmt::format("Topic {} cannot have {} replicas, because the cluster has {}. Add brokers, or "
                               "set spec.replicas to at most {}.",

@@ -150,7 +150,8 @@ def balance_limits(world):
     _apply(world, brokers=4, balance={"maxMovesInFlight": 1, "networkBytesPerSecond": "2M"})
     most, rates = _watch_moves(world, lambda: replicas_on(3) >= 4, "the new broker gets replicas")
     equal(1, most, "the largest number of simultaneous moves")
-    check(rates and all(1_200_000 < rate <= 1_600_000 for rate in rates), f"the throttle is not about four fifths of 2 MB/s: {rates}")
+    # The records above may still count as client traffic, which lowers the throttle as far as its floor of 1 MiB/s.
+    check(rates and all(1 << 20 <= rate <= 1_600_000 for rate in rates), f"the throttle is not between 1 MiB/s and four fifths of 2 MB/s: {rates}")
 
     storage = {**world.cluster()["spec"]["storage"], "scaleDownPolicy": "Delete"}
     _apply(world, {"dohle.dev/remove-brokers": "1"}, storage=storage, balance={"throttle": "900k"})

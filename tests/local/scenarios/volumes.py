@@ -104,7 +104,7 @@ def taken_back(world):
     """Less room is asked for, and the old size again at once: however far that had come, all brokers are open again on volumes of the old size."""
     since = len(world.operator.lines)
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("60Mi", storageClassName="fast")))
-    broker = world.said(r"Cordon Broker/\d: its volumes are made anew", LONG, since).split("Broker/")[1][0]
+    broker = world.said(r"Cordon Broker/\d: the broker gets no new replicas while its volumes are replaced", LONG, since).split("Broker/")[1][0]
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("64Mi", storageClassName="fast")))
     world.said(f"Uncordon Broker/{broker}", LONG, since)
     world.ready("Cluster", "main", LONG)

@@ -60,40 +60,43 @@ spec:
             metadata:
               type: object
             spec:
-              description: What is asked for.
+              description: The desired state of the topic.
               properties:
                 adoptionPolicy:
                   default: Adopt
-                  description: "What becomes of a topic that is there before its resource: `Adopt` takes it over and changes what differs, `Refuse` leaves it alone and says so."
+                  description: Selects what happens if the topic already exists. `Adopt` manages it from now on, and `Refuse` leaves it unchanged and reports `AdoptionRefused`. If omitted, it is `Adopt`. A topic that another Topic manages is never adopted.
                   enum:
                     - Adopt
                     - Refuse
                   type: string
                 autoscaling:
-                  description: Lets the operator add partitions, from `partitions` on, as the load asks for. It never takes any away.
+                  description: Lets the operator add partitions when the load needs them. The operator never removes partitions. If omitted, the topic keeps the partitions that it has.
                   properties:
                     keyOrder:
                       default: Strict
-                      description: "What is promised to consumers that rely on the order of the records of a key. `Strict`: all of a key are in one partition, so a topic that has had a record doesn't grow; its status says what the load asks for. `Relaxed`: records that come after a growth may lie in another partition than older ones of their key. Choose it for records without keys, too."
+                      description: Whether the records of one key must stay in one partition. With `Strict`, autoscaling does not add partitions once the topic has received a record, and the status shows how many the load would need. With `Relaxed`, new records of a key may go to another partition than its older records. Choose `Relaxed` for records without keys. If omitted, it is `Strict`.
                       enum:
                         - Strict
                         - Relaxed
                       type: string
                     maxPartitions:
-                      description: How many partitions it may come to have.
+                      description: The number of partitions at which autoscaling stops.
                       format: int32
                       maximum: 10000
                       minimum: 1
                       type: integer
                     targetBytesPerSecondPerPartition:
-                      description: What producers may bring each partition in a second, as a Kubernetes quantity (`10Mi`). What they bring beyond that for a minute, or twice as much for some seconds, makes the topic grow.
+                      description: The produce rate that one partition should handle, as a Kubernetes quantity such as `10Mi`. The operator adds partitions when the rate exceeds the target for a minute, or twice the target for a few seconds. If omitted, the produce rate does not add partitions.
                       maxLength: 32
-                      type: string
+                      maximum: 999999999999999
+                      minimum: 1
+                      pattern: "^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$"
+                      x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                         - message: must be a size such as 10Gi or 500M
-                          rule: self.matches('^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$')
+                          rule: type(self) in [type(0)] || isQuantity(self)
                     targetLagSeconds:
-                      description: "How many seconds a consumer group may be behind. It makes the topic grow only if that can help: if the group has a consumer for each partition, all get on, and most are behind."
+                      description: "The lag in seconds that a consumer group may have. The operator adds partitions only if that can help: the group has a consumer for each partition, all partitions make progress, and most of them lag. If omitted, lag does not add partitions."
                       format: int32
                       maximum: 86400
                       minimum: 1
@@ -105,51 +108,47 @@ spec:
                     - message: "set targetBytesPerSecondPerPartition, targetLagSeconds, or both: without a target nothing grows"
                       rule: has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)
                 bootstrapServers:
-                  description: "In place of `cluster`: the addresses of any Kafka cluster, as `host:port,host:port`. It can't be changed."
+                  description: The addresses of any Kafka cluster, as `host:port,host:port`. Omit it if you set `cluster`. It cannot be changed or removed.
                   maxLength: 1024
                   type: string
                   x-kubernetes-validations:
                     - message: must be addresses as host:port,host:port
                       rule: self.matches('^([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5}(,([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5})*$')
                 cluster:
-                  description: The Cluster in the same namespace that has the topic. It can't be changed.
+                  description: The name of the Cluster in the same namespace that holds the topic. Omit it only if you set `bootstrapServers`. It cannot be changed or removed.
                   maxLength: 40
                   type: string
                   x-kubernetes-validations:
-                    - message: must be lower case letters, digits and dashes, begin with a letter and not end with a dash
+                    - message: must consist of lower case letters, digits and dashes, begin with a letter and not end with a dash
                       rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
                 config:
-                  additionalProperties:
-                    x-kubernetes-int-or-string: true
-                  description: Kafka's topic properties, as `retention.ms`; `true`, `false` and decimals stand in quotes. What isn't named has the cluster's default.
+                  description: Kafka's topic properties, such as `retention.ms`. An omitted property has the brokers' default, unless that default would delete records sooner than the topic's present value. In that case the topic keeps its value, and `status.keptConfig` lists it. To shorten retention, set the property explicitly.
                   maxProperties: 128
                   type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 deletionPolicy:
-                  default: Delete
-                  description: "What becomes of the topic when the resource is deleted: `Delete` deletes it with all data, `Retain` leaves it as it is."
+                  description: Selects what happens when this resource is deleted. `Delete` deletes the topic with all its records, and `Retain` keeps it. If omitted, a topic that this resource created is deleted and an adopted topic is retained. Removing `Retain` keeps `Retain` in effect. `status.deletionPolicy` shows the policy in effect.
                   enum:
                     - Delete
                     - Retain
                   type: string
                 partitions:
-                  default: 1
-                  description: How many partitions. They can become more, never fewer.
+                  description: The number of partitions. It can be raised but not lowered. If omitted, a new topic gets one partition, and an existing topic keeps its partitions.
                   format: int32
                   maximum: 10000
                   minimum: 1
                   type: integer
                   x-kubernetes-validations:
-                    - message: "partitions can't become fewer, as Kafka can't remove any: put the old number back or a greater one, or delete the Topic and make it again"
+                    - message: "partitions can't become fewer, because Kafka cannot remove partitions: restore the previous number, or create a new topic"
                       rule: self >= oldSelf
                 replicas:
-                  default: 1
-                  description: How many brokers hold each partition.
+                  description: "The number of brokers that hold each partition. If omitted, the topic gets the cluster's default: `default.replication.factor` in the Cluster's `config`, or otherwise 3, but no more than there are brokers. With `bootstrapServers`, the default is the brokers' `default.replication.factor`. The topic gains replicas when that default rises, and keeps them when the default falls or this field is removed. Only an explicit lower number removes replicas."
                   format: int32
                   maximum: 1000
                   minimum: 1
                   type: integer
                 topicName:
-                  description: The topic's name, if it isn't the resource's. It can't be changed.
+                  description: The name of the topic in Kafka. If omitted, it is the name of this resource. It cannot be changed or removed.
                   maxLength: 249
                   type: string
                   x-kubernetes-validations:
@@ -157,78 +156,81 @@ spec:
                       rule: self.matches('^[-._a-zA-Z0-9]+$')
                     - message: "a topic can't be called . or ..: choose another topicName"
                       rule: self != '.' && self != '..'
-                    - message: "topics whose names begin with __ are the brokers' own: choose another topicName"
+                    - message: "names that begin with __ are reserved for Kafka's internal topics: choose another topicName"
                       rule: "!self.startsWith('__')"
               type: object
               x-kubernetes-validations:
-                - message: set either cluster, the name of a Cluster in this namespace, or bootstrapServers, the addresses of any Kafka cluster; not both
+                - message: set either cluster (the name of a Cluster in this namespace) or bootstrapServers (the addresses of any Kafka cluster), but not both
                   rule: has(self.cluster) != has(self.bootstrapServers)
-                - message: "cluster can't be changed: put the old one back, or make another Topic"
+                - message: "cluster can't be changed: restore the previous value, or create another Topic"
                   rule: has(self.cluster) == has(oldSelf.cluster) && (!has(self.cluster) || self.cluster == oldSelf.cluster)
-                - message: "bootstrapServers can't be changed: put the old ones back, or make another Topic"
+                - message: "bootstrapServers can't be changed: restore the previous value, or create another Topic"
                   rule: has(self.bootstrapServers) == has(oldSelf.bootstrapServers) && (!has(self.bootstrapServers) || self.bootstrapServers == oldSelf.bootstrapServers)
-                - message: "topicName can't be changed, as Kafka can't rename topics: put the old one back, or make another Topic"
+                - message: "topicName can't be changed, because Kafka cannot rename topics: restore the previous value, or create another Topic"
                   rule: has(self.topicName) == has(oldSelf.topicName) && (!has(self.topicName) || self.topicName == oldSelf.topicName)
-                - message: "autoscaling.maxPartitions is less than partitions: raise it"
-                  rule: "!has(self.autoscaling) || self.autoscaling.maxPartitions >= self.partitions"
+                - message: "autoscaling.maxPartitions is less than partitions: raise maxPartitions"
+                  rule: "!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions"
             status:
-              description: What is there. Written by the operator.
+              description: The observed state of the topic. The operator writes it.
               properties:
                 autoscaling:
-                  description: What `spec.autoscaling` comes to.
+                  description: The latest decision of the autoscaler.
                   properties:
                     lastScaleTime:
-                      description: When the number was last changed.
+                      description: The time at which the autoscaler last changed the number.
                       format: date-time
                       type: string
                     message:
-                      description: Why, in a sentence, with the figures as they were then.
+                      description: An explanation with the measurements at the time of the decision.
                       type: string
                     reason:
-                      description: Why, in one word for programs.
+                      description: The reason as one CamelCase word, for use by programs.
                       type: string
                     since:
-                      description: Since when it is so.
+                      description: The time at which the autoscaler first made this decision.
                       format: date-time
                       type: string
                     wanted:
-                      description: How many the load asks for.
+                      description: The number of brokers or partitions that the load needs.
                       format: int32
                       type: integer
                   type: object
                 bytes:
-                  description: Bytes that it takes on disk, all replicas together.
+                  description: The size of all replicas on disk, in bytes.
                   format: int64
                   type: integer
                 bytesInPerSecond:
-                  description: Bytes written to it each second.
+                  description: The bytes per second that producers write.
                   type: number
                 bytesOutPerSecond:
-                  description: Bytes read from it each second.
+                  description: The bytes per second that consumers read.
                   type: number
+                clusterId:
+                  description: The id of the Kafka cluster.
+                  type: string
                 conditions:
-                  description: "What holds of it, and why: `Ready`, `Progressing`, `Degraded`."
+                  description: The conditions of the resource, such as `Ready` and `Progressing`.
                   items:
                     properties:
                       lastTransitionTime:
-                        description: When its status last changed.
+                        description: The time at which the condition's status last changed.
                         format: date-time
                         type: string
                       message:
-                        description: Why, in a sentence, with the remedy if there is one.
+                        description: An explanation for people, with the remedy if there is one.
                         type: string
                       observedGeneration:
-                        description: The generation of the object that it speaks of.
+                        description: The generation of the spec that the condition describes.
                         format: int64
                         type: integer
                       reason:
-                        description: Why, in one word for programs.
+                        description: The reason as one CamelCase word, for use by programs.
                         type: string
                       status:
-                        description: Whether it holds.
+                        description: Whether the condition is true.
                         type: string
                       type:
-                        description: What it is about, as `Ready`.
+                        description: The type of the condition, such as `Ready`.
                         type: string
                     required:
                       - type
@@ -238,40 +240,51 @@ spec:
                   x-kubernetes-list-map-keys:
                     - type
                   x-kubernetes-list-type: map
+                deletionPolicy:
+                  description: The deletion policy that is in effect.
+                  type: string
+                keptConfig:
+                  additionalProperties:
+                    type: string
+                  description: Properties that `spec.config` omits and that the topic keeps, because the brokers' defaults would delete records sooner.
+                  type: object
                 largestLag:
                   description: The consumer group that is furthest behind.
                   properties:
                     group:
-                      description: The consumer group.
+                      description: The name of the consumer group.
                       type: string
                     records:
-                      description: Records that it has yet to read.
+                      description: The number of records that the group has not read.
                       format: int64
                       type: integer
                     seconds:
-                      description: How old the oldest of them is.
+                      description: The age of the oldest unread record in seconds.
                       type: number
                   type: object
                 observedGeneration:
-                  description: The generation of the spec that this is about.
+                  description: The generation of the spec that this status describes.
                   format: int64
                   type: integer
+                origin:
+                  description: Whether this resource created the topic or adopted it. It is absent if an earlier version of the operator did so.
+                  type: string
                 partitions:
-                  description: Partitions that it has.
+                  description: The number of partitions.
                   format: int32
                   type: integer
                 recordsInPerSecond:
-                  description: Records written to it each second.
+                  description: The records per second that producers write.
                   type: number
                 replicas:
-                  description: Replicas that its partitions have.
+                  description: The number of replicas that every partition has at least.
                   format: int32
                   type: integer
                 topicId:
-                  description: Kafka's id of the topic.
+                  description: The id of the topic, if this resource manages the topic.
                   type: string
                 topicName:
-                  description: The topic's name.
+                  description: The name of the topic in Kafka.
                   type: string
               type: object
           required:

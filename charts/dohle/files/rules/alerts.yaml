@@ -117,6 +117,16 @@ groups:
         annotations:
           summary: Cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} is not Ready.
           description: "`kubectl describe cluster.dohle.dev -n {{ $labels.namespace }} {{ $labels.dohle_cluster }}` says why."
+      - alert: DohleTopicsAtRisk
+        # A Cluster with a single broker cannot be fault tolerant, so it reports the risk only in its status.
+        expr: >-
+          max by (namespace, dohle_cluster) (dohle_cluster_topics_at_risk) > 0
+          and on (namespace, dohle_cluster) max by (namespace, dohle_cluster) (dohle_cluster_brokers) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The failure of one broker would make {{ $value }} topics of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} unavailable.
+          description: The Cluster's status.faultTolerance names the topics and the reason. Give them three replicas on three or more brokers.
       - alert: DohleTopicNotReady
         expr: >-
           max by (namespace, dohle_cluster, topic) (dohle_topic_condition{condition="Ready"}) < 1

@@ -1,19 +1,42 @@
-# What dashboards and alerts of other tools may take in place of the many series below it; by cluster, topic and group.
+# Summaries by cluster, topic and group, for use in other dashboards and alerts.
 groups:
   - name: dohle-recording
     rules:
+      # A broker's totals include the offset commits of consumers, which are not traffic of producers. The totals
+      # are used because a topic's own counters only appear on a broker with the first request.
       - record: dohle_cluster:bytes_in:rate5m
-        expr: sum by (namespace, dohle_cluster) (rate(kafka_server_brokertopicmetrics_bytesin_total{topic=""}[5m]))
+        expr: >-
+          clamp_min(sum by (namespace, dohle_cluster) (
+            rate(kafka_server_brokertopicmetrics_bytesin_total{topic=""}[5m])
+            or -rate(kafka_server_brokertopicmetrics_bytesin_total{topic="__consumer_offsets"}[5m])), 0)
       - record: dohle_cluster:bytes_out:rate5m
         expr: sum by (namespace, dohle_cluster) (rate(kafka_server_brokertopicmetrics_bytesout_total{topic=""}[5m]))
       - record: dohle_cluster:records_in:rate5m
-        expr: sum by (namespace, dohle_cluster) (rate(kafka_server_brokertopicmetrics_messagesin_total{topic=""}[5m]))
+        expr: >-
+          clamp_min(sum by (namespace, dohle_cluster) (
+            rate(kafka_server_brokertopicmetrics_messagesin_total{topic=""}[5m])
+            or -rate(kafka_server_brokertopicmetrics_messagesin_total{topic="__consumer_offsets"}[5m])), 0)
       - record: dohle_cluster:stored_bytes:sum
         expr: sum by (namespace, dohle_cluster) (kafka_log_log_size)
-      # Broker and operator both measure lag: the larger is taken, and neither is needed.
+      # The share of the group coordinators that the latest scrapes have reached. Below 1, some groups may be missing.
+      - record: dohle_cluster:coordinators_scraped:ratio
+        expr: >-
+          (count by (namespace, dohle_cluster) (max by (namespace, dohle_cluster, partition) (dohle_group_coordinator_partition_loaded))
+            or 0 * max by (namespace, dohle_cluster) (dohle_group_coordinator_partitions))
+          / (max by (namespace, dohle_cluster) (dohle_group_coordinator_partitions) > 0)
+      # Brokers are scraped at different moments, so a group whose coordinator moves can briefly appear twice or not
+      # at all. The two rules below count such a group once. They keep their previous value while a coordinator is
+      # missing or the lag is unknown (NaN, which fails the comparison with 0).
       - record: dohle_consumergroup:lag_seconds:max
-        expr: max by (namespace, dohle_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds)
+        expr: >-
+          max by (namespace, dohle_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) >= 0
+          or dohle_consumergroup:lag_seconds:max and on (namespace, dohle_cluster, consumergroup, topic) kafka_consumergroup_lag_sum
+          or dohle_consumergroup:lag_seconds:max and on (namespace, dohle_cluster) dohle_cluster:coordinators_scraped:ratio < 1
+      # kafka_consumergroup_lag_sum is the fallback for a group that exceeds the limit on series.
       - record: dohle_consumergroup:lag_records:sum
         expr: >-
-          sum by (namespace, dohle_cluster, consumergroup, topic)
-          (max by (namespace, dohle_cluster, consumergroup, topic, partition) (kafka_consumergroup_lag))
+          (sum by (namespace, dohle_cluster, consumergroup, topic) (
+              max by (namespace, dohle_cluster, consumergroup, topic, partition) (kafka_consumergroup_lag))
+            or max by (namespace, dohle_cluster, consumergroup, topic) (kafka_consumergroup_lag_sum)) >= 0
+          or dohle_consumergroup:lag_records:sum and on (namespace, dohle_cluster, consumergroup, topic) kafka_consumergroup_lag_sum
+          or dohle_consumergroup:lag_records:sum and on (namespace, dohle_cluster) dohle_cluster:coordinators_scraped:ratio < 1
