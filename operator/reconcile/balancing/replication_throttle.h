@@ -16,12 +16,18 @@
 
 namespace dohle::reconcile {
 
+// All rates apply to one broker.
 struct ThrottleGoals {
-  int64_t bytes_per_second = 0;         // asked for, for each broker; 0: what is to spare
-  int64_t broker_bytes_per_second = 0;  // what a broker's network takes, each way; 0: no throttle
-  double busiest_bytes_per_second = 0;  // what the busiest broker carries besides; 0: idle, or unknown
-  double copied_bytes_per_second = 0;   // what is added meanwhile to what is copied; likewise
-  int64_t set_bytes_per_second = 0;     // that holds now; 0: none
+  // The throttle that the spec requests. If it is 0, the throttle is derived from the rates below.
+  int64_t bytes_per_second = 0;
+  // The capacity of a broker's network in each direction. If it is 0, no throttle is derived.
+  int64_t broker_bytes_per_second = 0;
+  // The traffic of the busiest broker without the copies. It is 0 if the cluster is idle or unmeasured.
+  double busiest_bytes_per_second = 0;
+  // The rate at which producers add to the partitions that are being copied. It is 0 if unmeasured.
+  double copied_bytes_per_second = 0;
+  // The throttle that is in effect, or 0 if there is none.
+  int64_t set_bytes_per_second = 0;
 };
 
 // Bytes a second for each broker, in and out; 0: no throttle. What is to spare: four fifths of what the

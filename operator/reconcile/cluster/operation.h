@@ -16,7 +16,7 @@ struct ClusterSighting;
 struct Operation {
   // Names the kind of operation in CamelCase. It is the reason of the Progressing condition and of the event.
   std::string_view reason;
-  std::string summary;  // Says what is happening, such as "Draining brokers 3 and 4".
+  std::string summary;  // Describes the operation, such as "Draining brokers 3 and 4".
   // The number of things that are left, and their name in the singular, such as 18 and "replica".
   int64_t items_left = 0;
   std::string_view item;

@@ -120,7 +120,7 @@ def scale_in_lowers_internal_topics(world):
 
 
 def waking_with_more_brokers_raises_the_minimum(world):
-    """No broker runs with the settings of the smaller cluster, so only the stored value shows what is due."""
+    """No broker runs with the settings of the smaller cluster, so the operator must go by the stored value."""
     _scale(world, 1, hibernated=True)
     world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Hibernated", "Hibernated", LONG)
     _scale(world, 3)
