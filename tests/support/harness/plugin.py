@@ -1,0 +1,84 @@
+"""The pytest plugin that all scenario suites share.
+
+It selects tests by name, keeps the steps of a story together, provides the random seed, and prints the command
+that repeats each failed test. CONTRIBUTING.md explains how to write a scenario.
+"""
+
+import os
+import random
+import shlex
+
+import pytest
+
+SEED_VARIABLE = "DOHLE_FIRST_SEED"
+_FAILED_STEPS = pytest.StashKey[dict]()
+
+
+def pytest_addoption(parser):
+    parser.addoption("--only", action="append", default=[], metavar="NAME",
+                     help="run the tests whose ids contain NAME, and the earlier steps of their stories")
+
+
+def pytest_configure(config):
+    # The worker processes inherit the environment, so all of them use the same seed.
+    os.environ.setdefault(SEED_VARIABLE, str(random.randrange(1 << 30)))
+    config.stash[_FAILED_STEPS] = {}
+
+
+def pytest_report_header():
+    return f"seed: {os.environ[SEED_VARIABLE]}"
+
+
+@pytest.fixture(scope="session")
+def seed():
+    """The seed for everything that a test leaves to chance."""
+    return int(os.environ[SEED_VARIABLE])
+
+
+def _story(item):
+    """Returns the class or module whose story the test belongs to, or None for an independent test."""
+    return next((node for node, _ in item.iter_markers_with_node("story")), None)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(config, items):
+    """Applies --only, and then adds the steps that the selected steps of a story depend on."""
+    collected = list(items)
+    names = config.getoption("only")
+    if names:
+        items[:] = [item for item in items if any(name in item.nodeid for name in names)]
+    result = yield  # pytest applies -k and -m here.
+    selected = set(items)
+    stories = set()
+    for item in reversed(collected):
+        story = _story(item)
+        if story is not None and item in selected:
+            stories.add(story)
+        elif story in stories:
+            selected.add(item)
+    items[:] = [item for item in collected if item in selected]
+    return result
+
+
+def pytest_runtest_setup(item):
+    failed_step = item.config.stash[_FAILED_STEPS].get(_story(item))
+    if failed_step:
+        pytest.skip(f"the earlier step {failed_step} failed")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item):
+    report = yield
+    story = _story(item)
+    if report.failed and story is not None:
+        item.config.stash[_FAILED_STEPS].setdefault(story, item.name)
+    return report
+
+
+def pytest_terminal_summary(terminalreporter):
+    reports = terminalreporter.stats.get("failed", []) + terminalreporter.stats.get("error", [])
+    if not reports:
+        return
+    terminalreporter.section("to repeat the failed tests")
+    for test_id in dict.fromkeys(report.nodeid for report in reports):
+        terminalreporter.line(f"{SEED_VARIABLE}={os.environ[SEED_VARIABLE]} tests/run {shlex.quote(test_id)}")
