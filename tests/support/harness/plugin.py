@@ -17,6 +17,8 @@ _FAILED_STEPS = pytest.StashKey[dict]()
 def pytest_addoption(parser):
     parser.addoption("--only", action="append", default=[], metavar="NAME",
                      help="run the tests whose ids contain NAME, and the earlier steps of their stories")
+    parser.addoption("--broker", choices=["dohle", "apache"], default="dohle",
+                     help="the broker that the wire and interop suites run against (default: dohle)")
 
 
 def pytest_configure(config):
@@ -33,6 +35,12 @@ def pytest_report_header():
 def seed():
     """The seed for everything that a test leaves to chance."""
     return int(os.environ[SEED_VARIABLE])
+
+
+@pytest.fixture(scope="session")
+def broker_kind(pytestconfig):
+    """The broker that --broker selects: "dohle" or "apache"."""
+    return pytestconfig.getoption("broker")
 
 
 def _story(item):
