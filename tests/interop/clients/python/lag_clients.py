@@ -10,8 +10,10 @@ import threading
 import time
 
 import kafka
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+
+from committed_offsets import assign_at_committed_offsets
 
 TIMEOUT_S = 120
 
@@ -71,12 +73,16 @@ class Clients:
         """Reads `count` records from the group's position and commits them. Returns the committed offset."""
         consumer = self._consumer(group)
         try:
-            consumer.assign([TopicPartition(topic, partition)])
+            assign_at_committed_offsets(consumer, [TopicPartition(topic, partition)], OFFSET_BEGINNING)
+            errors = []
             while count:
                 message = consumer.poll(TIMEOUT_S)
                 if message is None:
-                    raise TimeoutError(f"{count} records of {topic}-{partition} did not arrive")
-                count -= message.error() is None
+                    raise TimeoutError(f"{count} records of {topic}-{partition} did not arrive, and the consumer reported {errors}")
+                if message.error():
+                    errors.append(message.error())
+                else:
+                    count -= 1
             retried(lambda: consumer.commit(message, asynchronous=False))
             return message.offset() + 1
         finally:
