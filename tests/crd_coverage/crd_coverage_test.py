@@ -46,24 +46,11 @@ def _field_path(keys):
     return path.lstrip(".") if is_field else ""
 
 
-def local_scenarios():
-    """Returns the names that tests/local passes to session.run().
-
-    The groups start brokers before they name their scenarios, so the names are taken from the source. A placeholder of an
-    f-string stands for any constant or function name of the same module."""
-    names = set()
-    for source in (ROOT / "tests/local/scenarios").glob("*.py"):
-        nodes = list(ast.walk(ast.parse(source.read_text())))
-        constants = {str(node.value) for node in nodes if isinstance(node, ast.Constant) and str(node.value).isalnum()}
-        constants |= {node.name for node in nodes if isinstance(node, ast.FunctionDef)}
-        for call in nodes:
-            if isinstance(call, ast.Call) and ast.unparse(call.func) == "session.run":
-                expanded = {""}
-                for part in call.args[0].values if isinstance(call.args[0], ast.JoinedStr) else call.args[:1]:
-                    choices = [part.value] if isinstance(part, ast.Constant) else constants
-                    expanded = {prefix + choice for prefix in expanded for choice in choices}
-                names |= expanded
-    return names
+def scenarios_of(suite):
+    """Returns "SUITE:NAME" for every function test_NAME of a suite. It reads the source, so it does not need pytest."""
+    trees = [ast.parse(source.read_text()) for source in (ROOT / "tests" / suite).rglob("test_*.py")]
+    functions = {node.name for tree in trees for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)}
+    return {f"{suite}:{name.removeprefix('test_')}" for name in functions if name.startswith("test_")}
 
 
 def e2e_scenarios():
@@ -102,7 +89,7 @@ class CrdCoverageTest(unittest.TestCase):
         self.assertEqual([], sorted(listed - self.fields), "The CRDs do not have these fields. Remove them from tests/crd_coverage/fields.txt.")
 
     def test_every_named_scenario_exists(self):
-        existing = {f"local:{name}" for name in local_scenarios()} | {f"e2e:{name}" for name in e2e_scenarios()}
+        existing = scenarios_of("local") | {f"e2e:{name}" for name in e2e_scenarios()}
         named = {name for _, _, scenarios in self.entries for name in scenarios}
         self.assertEqual([], sorted(named - existing), "These scenarios do not exist. Correct them in tests/crd_coverage/fields.txt.")
 

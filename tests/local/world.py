@@ -1,20 +1,23 @@
-"""One directory of manifests with the operator that runs it, seen through what users have: files, its output, its commands, clients."""
+"""A directory of manifests with the operator that runs it. Tests observe it as a user does: through files, output, commands and clients."""
 
+import contextlib
 import json
 import os
 import pathlib
 import re
-import signal
 import urllib.request
 
 from harness import packages
-from harness.broker import answers, held_port
+from harness.broker import answers, free_port
 from harness.local_operator import node_pid, ready
 from harness.process import PATIENCE, Child, Failure, run
 from harness.scenario import check, equal, eventually
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-SOON = 15  # seconds for what the operator does at once, on a machine with other work
+# These timeouts in seconds only detect a hang, so they leave room for a loaded machine.
+SOON = 60  # The timeout for a single action of the operator.
+LONG = 180  # The timeout for an operation that involves several brokers in turn.
+MEASURED_WITHIN_S = 5 + 2 * PATIENCE  # The operator measures lag and throughput every 5 s.
 
 
 def executable():
@@ -38,8 +41,8 @@ class World:
         self.directory = directory / "manifests"
         self.state = self.directory / ".dohle"
         self.log = directory / "operator.err"
-        self._held = held_port()  # until the end: other operators are looking for ports at the same moment
-        self.port = self._held.getsockname()[1]
+        self.port = free_port()
+        self.cleanup = contextlib.ExitStack()  # close() stops the clients that are registered here.
         self.operator = None
         self.directory.mkdir(parents=True)
 
@@ -51,7 +54,7 @@ class World:
                 "spec": {"storage": storage, "listeners": [{"name": "internal", "port": self.port, "type": "internal"}], **spec}}
 
     def write(self, name, *things):
-        """JSON is YAML, too. Put in place in one step, as editors do it."""
+        """Replaces a manifest atomically, as editors do. `things` is one text, or objects that are written as JSON."""
         text = things[0] if isinstance(things[0], str) else "---\n".join(json.dumps(t, indent=1) + "\n" for t in things)
         new = self.directory / f".{name}.new"
         new.write_text(text)
@@ -68,29 +71,35 @@ class World:
         return self
 
     def stop(self):
-        equal(0, self.operator.terminate(), "the operator's exit code")
+        equal(0, self.operator.terminate(LONG), "the operator's exit code")
         self.operator = None
 
     def start_again(self, cluster="main"):
-        """What the state says of the Cluster is from before, until this operator has looked."""
+        """Starts the operator and waits until it has observed the Cluster. Until then, the stored status is stale."""
         self.start()
-        eventually(lambda: self.metric("dohle_cluster_condition", dohle_cluster=cluster) is not None, "the operator has looked at the Cluster", 60)
+        eventually(lambda: self.metric("dohle_cluster_condition", dohle_cluster=cluster) is not None, "the operator has observed the Cluster", LONG)
 
     def kill(self):
         self.operator.kill()
         self.operator = None
 
     def said(self, pattern, timeout_s=SOON, since=0):
-        """The first line of the operator's output that matches."""
+        """Waits for a line of the operator's output that matches, starting at the line `since`, and returns it."""
         def found(lines):
             return next((line for line in lines[since:] if re.search(pattern, line)), None)
         return self.operator.wait_for(found, f"it says {pattern}", timeout_s)
 
     def close(self):
+        self.cleanup.close()
         if self.operator is not None:
-            self.operator.terminate()
-            self.log.with_suffix(".out").write_text("\n".join(self.operator.lines))
-        self._held.close()
+            operator, self.operator = self.operator, None
+            self.log.with_suffix(".out").write_text("\n".join(operator.lines))
+            operator.terminate(LONG)
+
+    def describe_failure(self):
+        """Returns the text that the pytest plugin adds to the report of a failed test."""
+        text = f"The manifests are in {self.directory}, and the brokers' logs are in {self.state / 'logs'}."
+        return text if self.operator is None else f"{text}\n{self.operator.output_tail()}\n{self.operator.log_tail()}"
 
     def command(self, *words, ok=True):
         code, out, err = run([executable(), *words, "--local", self.directory], check=False)
@@ -102,7 +111,7 @@ class World:
     def page(self, path, host=None):
         address = host or (self.state / "http-address").read_text()
         try:
-            with urllib.request.urlopen(f"http://{address}{path}", timeout=10 * PATIENCE) as response:
+            with urllib.request.urlopen(f"http://{address}{path}", timeout=SOON * PATIENCE) as response:
                 return response.read().decode()
         except OSError as error:
             raise Failure(f"http://{address}{path}: {error}") from None
@@ -114,7 +123,7 @@ class World:
         return next((o for o in self.objects(kind) if o["metadata"]["name"] == name), None)
 
     def until(self, kind, name, predicate, what, timeout_s=SOON):
-        """The object, once it is so."""
+        """Waits until the predicate holds for the object, and returns the object."""
         last = []
 
         def seen():
@@ -123,21 +132,21 @@ class World:
         try:
             return eventually(seen, what, timeout_s)
         except Failure as error:
-            raise Failure(f"{kind} {name}: {error}\n{json.dumps(last, indent=1)[-3000:]}\n{self.operator.output_tail()}") from None
+            raise Failure(f"{kind} {name}: {error}\n{json.dumps(last, indent=1)[-3000:]}") from None
 
     def ready(self, kind, name, timeout_s=SOON):
         """Returns the object once the operator has finished applying its present spec."""
         return self.until(kind, name, ready, "Ready", timeout_s)
 
     def not_ready(self, name, reason, timeout_s=SOON, kind="Topic"):
-        """Returns the message."""
+        """Waits until the condition Ready has this reason, and returns its message."""
         return condition(self.until(kind, name, lambda t: condition(t).get("reason") == reason, f"Ready is False: {reason}", timeout_s))["message"]
 
     def gone(self, kind, name, timeout_s=SOON):
         eventually(lambda: self.get(kind, name) is None, f"{kind} {name} is gone", timeout_s)
 
     def event(self, name, reason, timeout_s=SOON):
-        """The note of the event."""
+        """Waits for an event about the object `name`, and returns its note."""
         def found():
             return next((e["note"] for e in self.objects("Event") if e["regarding"]["name"] == name and e["reason"] == reason), None)
         return eventually(found, f"an event {reason} of {name}", timeout_s)
@@ -146,7 +155,7 @@ class World:
         return self.node_pid(f"{cluster}-broker-{broker}")
 
     def node_pid(self, pod):
-        """The process of a broker or controller; the state's path in its arguments tells it from others'."""
+        """Returns the process id of a broker or controller, or None if it does not run."""
         return node_pid(self.state, pod)
 
     def signal_broker(self, number, cluster="main", broker=0):
@@ -158,7 +167,7 @@ class World:
         return pid
 
     def metric(self, name, host=None, **labels):
-        """The sum of the samples that have these labels; None if there are none."""
+        """Returns the sum of the samples that have these labels, or None if there are none."""
         found = []
         for line in self.page("/metrics", host).splitlines():
             match = re.fullmatch(rf"{name}(?:\{{(.*)\}})? (\S+)", line)
@@ -176,18 +185,18 @@ class World:
         eventually(lambda: answers(self.port), "the cluster answers", SOON)
 
     def kcat(self, *words, stdin=None, check=True):
-        return run([packages.command("kcat", "kcat"), "-b", self.bootstrap, "-m", round(5 * PATIENCE), *words], timeout_s=60, stdin=stdin, check=check)
+        return run([packages.command("kcat", "kcat"), "-b", self.bootstrap, "-m", round(20 * PATIENCE), *words], timeout_s=LONG, stdin=stdin, check=check)
 
     def produce(self, name, values, *words):
-        """Returns once each is acknowledged."""
+        """Produces the values and returns when all of them are acknowledged."""
         self.kcat("-P", "-t", name, "-X", "acks=all", "-X", "topic.metadata.refresh.interval.ms=1000", *words, stdin="".join(f"{v}\n" for v in values))
 
     def consume(self, name):
-        """All that there is."""
+        """Returns the values of all records of a topic."""
         return self.kcat("-C", "-t", name, "-o", "beginning", "-e", "-q")[1].splitlines()
 
     def places(self, name):
-        """A topic's partitions as any broker tells of them; none if that doesn't know it (yet)."""
+        """Returns the partitions of a topic as some broker reports them, or an empty list if it does not know the topic."""
         # Of all topics: one that is asked for by name is made.
         found = [t for t in json.loads(self.kcat("-L", "-J")[1])["topics"] if t["topic"] == name and "error" not in t]
         return found[0]["partitions"] if found else []
@@ -195,21 +204,35 @@ class World:
     def partitions(self, name):
         return len(self.places(name))
 
+    def await_partitions(self, name, count):
+        """Waits until a client sees that many partitions. A broker can learn of a change later than the operator."""
+        def seen():
+            equal(count, self.partitions(name), f"the partitions of {name}")
+            return True
+        eventually(seen, f"a client sees {count} partitions of {name}", SOON)
+
+    def await_records(self, name, values):
+        """Waits until the topic holds exactly these values, in any order.
+
+        A single read can end early: a new leader shows the last records only after its followers have fetched from it."""
+        expected = sorted(map(str, values))
+
+        def complete():
+            equal(expected, sorted(self.consume(name)), f"the records of {name}")
+            return True
+        eventually(complete, f"a consumer reads all {len(expected)} records of {name}", SOON, 0.5)
+
     def await_brokers(self, ids):
-        """Until a client sees these, and no others. Any broker is asked: one may learn of it a moment later than the operator's."""
-        eventually(lambda: ids == sorted(b["id"] for b in json.loads(self.kcat("-L", "-J")[1])["brokers"]), f"a client sees the brokers {ids}")
+        """Waits until a client sees exactly these brokers. A broker can learn of a change later than the operator."""
+        eventually(lambda: ids == sorted(b["id"] for b in json.loads(self.kcat("-L", "-J")[1])["brokers"]), f"a client sees the brokers {ids}", SOON)
 
-    # --- a start that most scenarios share
-
-    def up(self, *topics, timeout_s=SOON, **spec):
+    def up(self, *topics, **spec):
+        """Starts the operator with the Cluster `main` and these Topics, and waits until all of them are ready."""
         self.write("cluster.yaml", self.cluster(**spec))
         if topics:
             self.write("topics.yaml", *topics)
         self.start()
-        self.ready("Cluster", "main", timeout_s)
+        self.ready("Cluster", "main", LONG)
         for thing in topics:
-            self.ready("Topic", thing["metadata"]["name"], timeout_s)
+            self.ready("Topic", thing["metadata"]["name"], LONG)
         return self
-
-
-STOP, CONTINUE, KILL = signal.SIGSTOP, signal.SIGCONT, signal.SIGKILL

@@ -6,6 +6,9 @@ import struct
 import time
 
 from harness import wire
+from harness.process import PATIENCE
+
+_TIMEOUT_S = 60 * PATIENCE  # No scenario expects silence, so this timeout only detects a hang.
 
 # Numbers that depend on the moment or on the order of the scenarios.
 _HIDDEN_NUMBERS = {"port": "<port>", "throttleTimeMs": "<ms>", "finalizedFeaturesEpoch": "<epoch>", "logAppendTimeMs": "<time>",
@@ -20,10 +23,11 @@ RECORD_TIME = 1_700_000_000_000
 
 
 class Transcript:
-    def __init__(self, protocol, port):
+    def __init__(self, protocol, broker):
         self.protocol = protocol
         self.lines = []
-        self._port = port
+        self._port = broker.port
+        self._log_directory = str(broker.data)
         self._connection = None
         self._names = {}  # kind -> {value: the name it got at its first appearance}
         self._correlation_id = 0
@@ -73,7 +77,7 @@ class Transcript:
     def exchange(self, data, frame=True):
         """Sends bytes, returns the answer's bytes; None when the broker closes the connection or says nothing for long."""
         if self._connection is None:
-            self._connection = wire.Connection(self._port)
+            self._connection = wire.Connection(self._port, _TIMEOUT_S)
         try:
             if frame:
                 self._connection.send(data)
@@ -93,7 +97,7 @@ class Transcript:
         """For requests that have no answer (acks=0)."""
         self._correlation_id += 1
         if self._connection is None:
-            self._connection = wire.Connection(self._port)
+            self._connection = wire.Connection(self._port, _TIMEOUT_S)
         self._connection.send(self.protocol.request(api, version, fields, self._correlation_id))
         self.lines.append(f"> {api} {version} {self._text(fields, ())} (no answer)")
 
@@ -106,7 +110,7 @@ class Transcript:
 
     def settle(self, api, version, done, **fields):
         """Asks until done(answer): for what takes effect a moment after its answer. Nothing is written down."""
-        end = time.monotonic() + 20
+        end = time.monotonic() + _TIMEOUT_S
         while time.monotonic() < end:
             answer = self.ask(api, version, quiet=True, **fields)
             if answer is not None and done(answer):
@@ -114,6 +118,12 @@ class Transcript:
             time.sleep(0.05)
         self.lines.append(f"# {api} does not settle")
         return None
+
+    def await_group_coordinator(self):
+        """Makes the broker create __consumer_offsets, and waits until it has loaded all three partitions."""
+        for group in ("a", "b", "c"):  # Each of these names belongs to a different partition.
+            self.settle("FindCoordinator", 3, lambda a: a["errorCode"] == 0, key=group, keyType=0)
+            self.settle("OffsetFetch", 7, lambda a: a["errorCode"] == 0, groupId=group, topics=None)
 
     def topic(self, name, partitions=1, configs=()):
         """Makes a topic and waits until its leaders answer; returns its id."""
@@ -167,7 +177,7 @@ class Transcript:
             for value, name in self._names.get(kind, {}).items():
                 text = text.replace(str(value), name)
         text = re.sub(r"within \[-?\d+, \d+\]", "within [<time>, <time>]", text)
-        return re.sub(r"/\S*dohle-wire-\S*/data", "<log dir>", text)
+        return text.replace(self._log_directory, "<log dir>")
 
 
 # Lists whose order means nothing and differs between runs of the same broker.

@@ -40,18 +40,6 @@ _BASE = {
 }
 
 
-def free_port():
-    """Below the range that the kernel gives to connecting sockets, so that no client takes it in between."""
-    while True:
-        port = random.randrange(12000, 32000)
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-                return port
-            except OSError:
-                continue
-
-
 def held_port():
     """A socket that keeps a port for a server of ours: others can't bind it, a server that sets SO_REUSEADDR (both kinds do) may listen on it."""
     while True:
@@ -63,6 +51,15 @@ def held_port():
             return holder
         except OSError:
             holder.close()
+
+
+_RESERVED_PORTS = []
+
+
+def free_port():
+    """Returns a port for a server that a test starts. It stays reserved until this process ends, so no other test can take it."""
+    _RESERVED_PORTS.append(held_port())
+    return _RESERVED_PORTS[-1].getsockname()[1]
 
 
 def answers(port, host="127.0.0.1"):
@@ -121,33 +118,27 @@ class Broker:
         raise NotImplementedError
 
     def launch(self, properties):
-        """Starts the process; returns where its log begins."""
+        """Starts the process without waiting for it."""
         with open(self.log_path, "ab") as log:
-            position = log.tell()
             self.process = subprocess.Popen([*self.prefix, *self.command(properties)], stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.directory,
                                             env={**os.environ, **self.environment}, preexec_fn=die_with_parent)
-        return position
 
-    def start(self, timeout_s=60):
-        """Starts and waits until it answers. New ports are tried when somebody took ours before the first start."""
-        first = self.port is None
-        for _ in range(5 if first else 1):
-            if first:
-                self.port, self.controller_port = free_port(), free_port()
-            properties = self.write_properties()
-            if not (self.data / "meta.properties").exists():
-                self.format(properties, "--standalone")
-            position = self.launch(properties)
-            end = time.monotonic() + timeout_s * PATIENCE
-            while self.process.poll() is None and time.monotonic() < end:
-                if answers(self.port):
-                    return self
-                time.sleep(0.02)
-            if self.process.poll() is None:
-                self.kill()
-                raise Failure(f"{self.name} does not answer {timeout_s} s after its start\n{self.log_tail()}")
-            if not (first and b"in use" in self._log_from(position)):
-                break
+    def start(self, timeout_s=120):
+        """Starts the broker and waits until it answers requests."""
+        if self.port is None:
+            self.port, self.controller_port = free_port(), free_port()
+        properties = self.write_properties()
+        if not (self.data / "meta.properties").exists():
+            self.format(properties, "--standalone")
+        self.launch(properties)
+        end = time.monotonic() + timeout_s * PATIENCE
+        while self.process.poll() is None and time.monotonic() < end:
+            if answers(self.port):
+                return self
+            time.sleep(0.02)
+        if self.process.poll() is None:
+            self.kill()
+            raise Failure(f"{self.name} does not answer {timeout_s} s after its start\n{self.log_tail()}")
         raise Failure(f"{self.name} ended with code {self.process.returncode} at its start\n{self.log_tail()}")
 
     def stop(self, timeout_s=60):
@@ -181,14 +172,15 @@ class Broker:
         self.kill()
         self.start()
 
-    def _log_from(self, position):
-        with open(self.log_path, "rb") as log:
-            log.seek(position)
-            return log.read()
-
     def log_tail(self, lines=30):
-        text = self._log_from(max(0, os.path.getsize(self.log_path) - 10000)).decode(errors="replace")
+        with open(self.log_path, "rb") as log:
+            log.seek(max(0, os.path.getsize(self.log_path) - 10000))
+            text = log.read().decode(errors="replace")
         return "\n".join(text.splitlines()[-lines:])
+
+    def describe_failure(self):
+        """Returns the text that the pytest plugin adds to the report of a failed test."""
+        return f"{self.log_path} ends with:\n{self.log_tail()}" if self.log_path.exists() else ""
 
 
 class Apache(Broker):

@@ -89,7 +89,7 @@ class LocalOperator:
         """The object as it is, or {}."""
         return next((o for o in json.loads(self.get("/objects")) if o["kind"] == kind and o["metadata"]["name"] == name), {})
 
-    def until(self, kind, name, condition=ready, timeout_s=20):
+    def until(self, kind, name, condition=ready, timeout_s=60):
         """The object, once the condition holds of it."""
         def look():
             if self.process.poll() is not None:

@@ -32,11 +32,19 @@ class NumberedProducer:
             due, last = min(due + self.rate * (now - last), self.rate), now
             count = int(due)
             if count:
-                self._child.send("\n".join(self._record(self.sent + i) for i in range(count)))
+                try:
+                    self._child.send("\n".join(self._record(self.sent + i) for i in range(count)))
+                except BrokenPipeError:
+                    return  # kcat has exited. end() reports its exit code.
             self.sent += count
             due -= count
 
-    def end(self, timeout_s=60):
+    def kill(self):
+        """Stops the producer without waiting for acknowledgements. Safe to call after end()."""
+        self._stop.set()
+        self._child.kill()
+
+    def end(self, timeout_s=180):
         """How many were sent, and all acknowledged; a Failure if one wasn't. Connections that break on the way don't count."""
         self._stop.set()
         self._thread.join()

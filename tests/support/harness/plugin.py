@@ -1,7 +1,8 @@
 """The pytest plugin that all scenario suites share.
 
 It selects tests by name, keeps the steps of a story together, provides the random seed, and prints the command
-that repeats each failed test. CONTRIBUTING.md explains how to write a scenario.
+that repeats each failed test. If a fixture of a failed test has a method `describe_failure()`, the plugin adds the
+text that it returns to the report. CONTRIBUTING.md explains how to write a scenario.
 """
 
 import os
@@ -19,6 +20,8 @@ def pytest_addoption(parser):
                      help="run the tests whose ids contain NAME, and the earlier steps of their stories")
     parser.addoption("--broker", choices=["dohle", "apache"], default="dohle",
                      help="the broker that the wire and interop suites run against (default: dohle)")
+    parser.addoption("--record-transcripts", action="store_true",
+                     help="with --broker apache, write the expected transcripts of the wire suite")
 
 
 def pytest_configure(config):
@@ -55,6 +58,7 @@ def pytest_collection_modifyitems(config, items):
     names = config.getoption("only")
     if names:
         items[:] = [item for item in items if any(name in item.nodeid for name in names)]
+    named = set(items)
     result = yield  # pytest applies -k and -m here.
     selected = set(items)
     stories = set()
@@ -65,6 +69,7 @@ def pytest_collection_modifyitems(config, items):
         elif story in stories:
             selected.add(item)
     items[:] = [item for item in collected if item in selected]
+    config.hook.pytest_deselected(items=[item for item in collected if item not in named and item not in selected])
     return result
 
 
@@ -80,6 +85,11 @@ def pytest_runtest_makereport(item):
     story = _story(item)
     if report.failed and story is not None:
         item.config.stash[_FAILED_STEPS].setdefault(story, item.name)
+    if report.failed:
+        # A fixture can return the value of another fixture, and that value is described only once.
+        for value in {id(value): value for value in (item.funcargs or {}).values()}.values():
+            if hasattr(type(value), "describe_failure"):
+                report.sections.append((type(value).__name__, value.describe_failure()))
     return report
 
 

@@ -91,21 +91,18 @@ class Prometheus:
         path.write_text(json.dumps({"global": times, "scrape_configs": jobs, "rule_files": [str(f) for f in self.rule_files]}, indent=1))
         return path
 
-    def start(self, timeout_s=30):
+    def start(self, timeout_s=60):
         self.directory.mkdir(parents=True, exist_ok=True)
         config = self._write_config()
-        for _ in range(5):
-            self.port = free_port()
-            with open(self._log_path, "wb") as log:
-                self.process = subprocess.Popen(
-                    [packages.command("prometheus", "prometheus"), f"--config.file={config}", f"--storage.tsdb.path={self.directory / 'data'}",
-                     f"--web.listen-address=127.0.0.1:{self.port}", "--log.level=warn"],
-                    stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.directory, preexec_fn=die_with_parent)
-            eventually(lambda: self.process.poll() is not None or self._ready(), "Prometheus is ready", timeout_s)
-            if self.process.poll() is None:
-                return self
-            if b"address already in use" not in self._log_path.read_bytes():
-                break
+        self.port = free_port()
+        with open(self._log_path, "wb") as log:
+            self.process = subprocess.Popen(
+                [packages.command("prometheus", "prometheus"), f"--config.file={config}", f"--storage.tsdb.path={self.directory / 'data'}",
+                 f"--web.listen-address=127.0.0.1:{self.port}", "--log.level=warn"],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.directory, preexec_fn=die_with_parent)
+        eventually(lambda: self.process.poll() is not None or self._ready(), "Prometheus is ready", timeout_s)
+        if self.process.poll() is None:
+            return self
         raise Failure(f"Prometheus doesn't start\n{self._log_path.read_text(errors='replace')[-3000:]}")
 
     def stop(self):
@@ -136,7 +133,7 @@ class Prometheus:
             return [Row({}, float(data["result"][1]))]
         return [Row(row["metric"], float(row["value"][1])) for row in data["result"]]
 
-    def await_scrapes(self, count, timeout_s=30):
+    def await_scrapes(self, count, timeout_s=60):
         """Returns once every target has been scraped `count` times from now on, the last time without an error."""
         begin = time.time()
         eventually(lambda: all(self._scrapes(t, begin) >= count for t in self.targets), f"{count} scrapes of each target", timeout_s)

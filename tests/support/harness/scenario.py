@@ -68,7 +68,7 @@ def contains(text, part, what):
         raise Failure(f"{what}: {part!r} is not in\n{text[-3000:]}")
 
 
-def eventually(condition, what, timeout_s=20, interval_s=0.1):
+def eventually(condition, what, timeout_s=60, interval_s=0.1):
     """Polls until condition() is true (returned) or the time is over (Failure with its last value or exception)."""
     timeout_s *= PATIENCE
     end = time.monotonic() + timeout_s

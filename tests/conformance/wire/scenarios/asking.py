@@ -1,10 +1,10 @@
 """The list of scenarios, and ids that nothing has."""
 
-ALL = []
+ALL = {}  # Maps the name of each scenario to its function.
 ZERO = "0" * 32
 UNKNOWN_ID = "f" * 31 + "1"
 
 
 def scenario(body):
-    ALL.append((body.__name__, body))
+    ALL[body.__name__] = body
     return body

@@ -2,7 +2,7 @@
 
 import struct
 
-from .asking import scenario
+from conformance.wire.scenarios.asking import scenario
 
 
 @scenario

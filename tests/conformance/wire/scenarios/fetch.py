@@ -2,8 +2,8 @@
 
 from harness import wire
 
-from .asking import UNKNOWN_ID, scenario
-from .produce import one, produce
+from conformance.wire.scenarios.asking import UNKNOWN_ID, scenario
+from conformance.wire.scenarios.produce import one, produce
 
 
 def fetch(t, version, name, topic_id, offset=0, partition=0, **more):

@@ -1,17 +1,11 @@
 """Consumer groups of both protocols, and their offsets."""
 
-from .asking import UNKNOWN_ID, scenario
-
-
-def _ready(t):
-    """The coordinator's topic is made at the first question."""
-    t.settle("FindCoordinator", 3, lambda a: a["errorCode"] == 0, key="ready", keyType=0)
-    t.settle("OffsetFetch", 7, lambda a: a["errorCode"] == 0, groupId="ready", topics=None)
+from conformance.wire.scenarios.asking import UNKNOWN_ID, scenario
 
 
 @scenario
 def find_coordinator(t):
-    _ready(t)
+    t.await_group_coordinator()
     for version in t.versions("FindCoordinator"):
         if version >= 4:
             t.ask("FindCoordinator", version, keyType=0, coordinatorKeys=["a", "b"])
@@ -33,7 +27,7 @@ def _join(t, version, group="g", member="", session=6000, protocol_type="consume
 
 @scenario
 def join_group_refusals(t):
-    _ready(t)
+    t.await_group_coordinator()
     for version in (0, 3, 5, 9):
         _join(t, version, group="")
         _join(t, version, session=1)
@@ -46,7 +40,7 @@ def join_group_refusals(t):
 @scenario
 def group_life(t):
     """One member: join, sync, heartbeat, commit, leave, in every version of JoinGroup."""
-    _ready(t)
+    t.await_group_coordinator()
     t.topic("group.topic", 2)
     for version in t.versions("JoinGroup"):
         group = f"life-{version}"
@@ -78,7 +72,7 @@ def group_life(t):
 
 @scenario
 def group_static_member(t):
-    _ready(t)
+    t.await_group_coordinator()
     first = _join(t, 7, "static", instance="one")
     t.ask("SyncGroup", 5, groupId="static", generationId=first["generationId"], memberId=first["memberId"], groupInstanceId="one",
           protocolType="consumer", protocolName="range", assignments=[{"memberId": first["memberId"], "assignment": b"mine"}])
@@ -96,7 +90,7 @@ def group_static_member(t):
 
 @scenario
 def group_inconsistent_protocol(t):
-    _ready(t)
+    t.await_group_coordinator()
     first = _join(t, 5, "mixed")
     first = _join(t, 5, "mixed", first["memberId"])
     answer = _join(t, 5, "mixed", protocols=("roundrobin",))
@@ -111,7 +105,7 @@ def group_inconsistent_protocol(t):
 
 @scenario
 def group_unknown(t):
-    _ready(t)
+    t.await_group_coordinator()
     t.ask("Heartbeat", 4, groupId="nobody", generationId=1, memberId="m")
     t.ask("SyncGroup", 5, groupId="nobody", generationId=1, memberId="m")
     t.ask("LeaveGroup", 5, groupId="nobody", members=[{"memberId": "m"}])
@@ -127,7 +121,7 @@ def group_unknown(t):
 
 @scenario
 def offset_commit_and_fetch(t):
-    _ready(t)
+    t.await_group_coordinator()
     topic_id = t.topic("commits", 2)
     for version in t.versions("OffsetCommit"):
         topic = {"topicId": topic_id} if version >= 10 else {"name": "commits"}
@@ -155,7 +149,7 @@ def offset_commit_and_fetch(t):
 
 @scenario
 def list_groups(t):
-    _ready(t)
+    t.await_group_coordinator()
     t.ask("OffsetCommit", 8, groupId="listed", topics=[])
     for version in t.versions("ListGroups"):
         answer = t.ask("ListGroups", version, quiet=True)
@@ -167,7 +161,7 @@ def list_groups(t):
 
 @scenario
 def consumer_group_heartbeat_refusals(t):
-    _ready(t)
+    t.await_group_coordinator()
     t.topic("kip848", 2)
 
     def beat(**fields):

@@ -1,6 +1,6 @@
 """What there is, and who leads it."""
 
-from .asking import UNKNOWN_ID, scenario
+from conformance.wire.scenarios.asking import UNKNOWN_ID, scenario
 
 
 @scenario

@@ -4,7 +4,7 @@ import struct
 
 from harness import wire
 
-from .asking import UNKNOWN_ID, ZERO, scenario
+from conformance.wire.scenarios.asking import UNKNOWN_ID, ZERO, scenario
 
 
 def produce(t, version, name, topic_id, records, acks=-1, partition=0, **more):
@@ -53,7 +53,7 @@ def produce_unknown(t):
 
 @scenario
 def produce_internal_topic(t):
-    t.settle("FindCoordinator", 3, lambda a: a["errorCode"] == 0, key="ready", keyType=0)
+    t.await_group_coordinator()
     tombstone = wire.batch([wire.record(0, b"\0\2\0\1x", None)], t.now)  # of the group x, which nobody has
     for acks in (1, -1):
         produce(t, 9, "__consumer_offsets", ZERO, tombstone, acks)

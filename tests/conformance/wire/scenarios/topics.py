@@ -2,8 +2,8 @@
 
 import struct
 
-from .asking import UNKNOWN_ID, scenario
-from .produce import one, produce
+from conformance.wire.scenarios.asking import UNKNOWN_ID, scenario
+from conformance.wire.scenarios.produce import one, produce
 
 
 def _create(t, version, *topics, **more):

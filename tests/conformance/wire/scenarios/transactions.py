@@ -2,9 +2,9 @@
 
 from harness import wire
 
-from .asking import scenario
-from .fetch import fetch
-from .produce import produce, producer_id
+from conformance.wire.scenarios.asking import scenario
+from conformance.wire.scenarios.fetch import fetch
+from conformance.wire.scenarios.produce import produce, producer_id
 
 
 @scenario

@@ -1,0 +1,1 @@
+"""Suites that compare Dohle with Apache Kafka and with its own documentation."""

@@ -1,0 +1,1 @@
+"""Checks the metrics, dashboards and alerting rules with a real Prometheus."""

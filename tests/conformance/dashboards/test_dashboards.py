@@ -1,0 +1,323 @@
+"""Runs the queries of the dashboards on a real Prometheus.
+
+One Prometheus scrapes a single broker under a small load, and another one scrapes `dohle-operator --local` with its
+broker. DOHLE_BROKER and DOHLE_OPERATOR name other executables than those in build/bin.
+"""
+
+import contextlib
+import json
+import math
+import pathlib
+import re
+import subprocess
+import urllib.request
+
+import pytest
+
+from harness import packages, prometheus as promtool
+from harness.broker import Dohle, free_port
+from harness.local_operator import LocalOperator
+from harness.process import die_with_parent, run
+from harness.prometheus import Prometheus, Target, check_metrics
+from harness.scenario import check, equal, eventually
+
+HERE = pathlib.Path(__file__).resolve().parent
+ROOT = HERE.parents[2]
+TOPIC, GROUP = "dashboards", "dashboards.group"
+# What a cluster's service discovery puts on every series.
+PLACE = {"namespace": "kafka", "strimzi_io_cluster": "one", "strimzi_io_name": "one-kafka", "kubernetes_pod_name": "one-0"}
+
+
+def lines_of(name):
+    return [line for line in (HERE / name).read_text().splitlines() if line and not line.startswith("#")]
+
+
+class Load:
+    """Records, a group that has read some of them, and one member of another that reads along."""
+
+    def __init__(self, bootstrap):
+        self._kcat = [packages.command("kcat", "kcat"), "-b", bootstrap]
+        self.produce(30)
+        run([*self._kcat, "-G", GROUP, "-c", "5", "-q", "-X", "auto.offset.reset=earliest", TOPIC])
+        self._member = subprocess.Popen([*self._kcat, "-G", GROUP + ".live", "-q", "-X", "auto.offset.reset=earliest", TOPIC], stdin=subprocess.DEVNULL,
+                                        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
+
+    def produce(self, count):
+        """A request a record."""
+        run([*self._kcat, "-P", "-t", TOPIC, "-X", "batch.num.messages=1", "-X", "acks=all"], stdin="".join(f"value {i}\n" for i in range(count)))
+
+    def close(self):
+        self._member.kill()
+        self._member.wait()
+
+
+@pytest.fixture(scope="module")
+def broker(tmp_path_factory):
+    started = Dohle(tmp_path_factory.mktemp("broker")).start()
+    yield started
+    started.kill()
+
+
+@pytest.fixture(scope="module")
+def prometheus(broker, tmp_path_factory):
+    """A Prometheus that has scraped the broker before and after some traffic."""
+    logged = re.compile(r"metrics and health on http://(localhost:\d+)/metrics")
+    address = eventually(lambda: logged.findall(broker.log_path.read_text()), "the broker logs the address of its metrics")[-1]
+    with (contextlib.closing(Load(broker.bootstrap)) as load,
+          Prometheus(tmp_path_factory.mktemp("prometheus"), [Target(address, PLACE)]) as started):
+        started.await_scrapes(1)
+        load.produce(30)
+        started.await_scrapes(2)
+        await_live_member(started)
+        yield started
+
+
+@pytest.fixture(scope="module")
+def page(prometheus):
+    """The broker's metrics page after the traffic."""
+    with urllib.request.urlopen(f"http://{prometheus.targets[0].address}/metrics", timeout=60) as response:
+        return response.read().decode()
+
+
+def await_live_member(prometheus):
+    eventually(lambda: has_data(prometheus, f'kafka_consumergroup_members{{consumergroup="{GROUP}.live"}}', True), "the group has a member")
+
+
+def documented_families(heading):
+    """{name: (type, labels)} of the table below a heading of docs/metrics.md."""
+    section = (ROOT / "docs/metrics.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    rows = re.findall(r"^\| `(\w+)` \| (\w+) \| ([\w, ]*) \| .+ \|$", section, re.MULTILINE)
+    check(len(rows) == len({row[0] for row in rows}), "a metric is documented twice")
+    return {name: (kind, frozenset(label.strip() for label in labels.split(",") if label.strip())) for name, kind, labels in rows}
+
+
+def shown_families(text, documented):
+    """The same of a scrape; what belongs to a family of quantiles is counted to it. Labels are all that a series of it has."""
+    shown, labels = {}, {}
+    for name, kind in re.findall(r"^# TYPE (\w+) (\w+)$", text, re.MULTILINE):
+        base = re.sub(r"_(count|sum)$", "", name)
+        quantiles = base if documented.get(base, ("",))[0] == "quantiles" else None
+        shown[quantiles or name] = "quantiles" if quantiles else kind
+        labels.setdefault(quantiles or name, set())
+    for name, inside in re.findall(r"^(\w+)(?:\{(.*)\})? \S+$", text, re.MULTILINE):
+        base = name if name in shown else re.sub(r"_(count|sum|bucket)$", "", name)
+        labels[base].update(re.findall(r'(\w+)="(?:[^"\\]|\\.)*"', inside))
+    own = {"quantiles": {"quantile"}, "histogram": {"le"}}
+    return {name: (kind, frozenset(labels[name] - own.get(kind, set()))) for name, kind in shown.items()}
+
+
+# Here these families have no series: the broker follows nobody (snapshot_text_test holds their labels), and nothing is rolled (tests/local does that).
+WITHOUT_SERIES = {"kafka_server_fetcherlagmetrics_consumerlag", "kafka_server_fetcherstats_bytes_total", "kafka_server_fetcherstats_requests_total",
+                  "dohle_cluster_canary_seconds"}
+
+
+def differences(text, described, without_series=WITHOUT_SERIES):
+    shown = shown_families(text, described)
+    wrong = [f"{name} is served, but docs/metrics.md doesn't list it" for name in sorted(shown.keys() - described.keys())]
+    wrong += [f"{name} is in docs/metrics.md, but isn't served" for name in sorted(described.keys() - shown.keys())]
+    for name in sorted(shown.keys() & described.keys()):
+        if name in without_series and shown[name] == (described[name][0], frozenset()):
+            continue
+        if shown[name] != described[name]:
+            wrong.append(f"{name}: served as {shown[name][0]} with labels {sorted(shown[name][1])}, documented as {described[name][0]} "
+                         f"with {sorted(described[name][1])}")
+    return wrong
+
+
+def test_documented(page):
+    """docs/metrics.md and the catalogue list exactly the families, types and labels that the broker serves."""
+    described = documented_families("All of them")
+    wrong = differences(page, described)
+    known = set(re.findall(r'^\{"(\w+)"', (ROOT / "broker/server/metrics/catalogue.inc").read_text(), re.MULTILINE))
+    wrong += [f"{name} is in the catalogue or in docs/metrics.md, but not in both" for name in sorted(known ^ described.keys())]
+    check(len(described) > 100, f"only {len(described)} families")
+    check(not wrong, "\n".join(wrong))
+
+
+def test_format(page):
+    """`promtool check metrics` accepts the page."""
+    check_metrics(page)
+
+
+def has_data(prometheus, expression, positive=False):
+    values = [row.value for row in prometheus.query(expression) if not math.isnan(row.value)]
+    return any(v > 0 for v in values) if positive else bool(values)
+
+
+def expression_of(name, labels):
+    """As a panel asks: in one cluster's namespace, grouped by the labels; counters by their growth."""
+    selector = ", ".join(['namespace="kafka"', 'strimzi_io_cluster="one"', *(f'{label}!=""' for label in labels)])
+    series = f"{name}{{{selector}}}"
+    if name.endswith("_total"):
+        series = f"rate({series}[1m])"
+    return f"sum by ({', '.join(['kubernetes_pod_name', *labels])}) ({series})"
+
+
+def test_metrics(prometheus):
+    """The broker serves the metrics and labels that common public dashboards use, which metrics.txt lists."""
+    silent = []
+    for line in lines_of("metrics.txt"):
+        name, *labels = line.split()
+        if labels[:1] == ["-"]:
+            equal([], prometheus.query(name), f"{name}, which isn't ours to serve")
+        elif not has_data(prometheus, expression_of(name, labels)):
+            silent.append(expression_of(name, labels))
+    check(not silent, "no data for\n" + "\n".join(silent))
+
+
+def test_queries(prometheus):
+    """The typical panels in queries.txt have data."""
+    silent = [line for line in lines_of("queries.txt") if not has_data(prometheus, line.removeprefix("> "), line.startswith("> "))]
+    check(not silent, "no data, or nothing above 0, for\n" + "\n".join(silent))
+
+
+# --- the operator, and what dashboards/ holds
+
+CLUSTER = "shown"
+OPERATOR_TOPIC = """---
+apiVersion: dohle.dev/v1alpha1
+kind: Topic
+metadata:
+  name: {name}
+spec:
+  cluster: {cluster}
+  partitions: {partitions}
+"""
+OPERATOR_CLUSTER = """apiVersion: dohle.dev/v1alpha1
+kind: Cluster
+metadata:
+  name: shown
+spec:
+  brokers: 1
+  storage:
+    volumes:
+      - {{name: data, size: 1Gi}}
+  listeners:
+    - {{name: internal, port: {port}, type: internal}}
+"""
+# What Grafana puts in place of variables: "All", and one of each.
+CHOICES = {"all": ".*", "one": {"namespace": "default", "cluster": CLUSTER, "broker": "0", "topic": TOPIC, "group": GROUP}}
+RATE_INTERVAL = "30s"
+# Of the kubelet, which isn't here.
+FOREIGN = ("kubelet_",)
+
+
+def manifests(port, partitions):
+    """The last Topic's Cluster isn't there: it is not Ready."""
+    return (OPERATOR_CLUSTER.format(port=port) + OPERATOR_TOPIC.format(name=TOPIC, cluster=CLUSTER, partitions=partitions)
+            + OPERATOR_TOPIC.format(name="lost", cluster="nowhere", partitions=1))
+
+
+@pytest.fixture(scope="module")
+def port():
+    return free_port()
+
+
+@pytest.fixture(scope="module")
+def operator(port, tmp_path_factory):
+    with LocalOperator(tmp_path_factory.mktemp("operator") / "manifests", manifests(port, 2)) as started:
+        started.until("Topic", TOPIC)
+        yield started
+
+
+@pytest.fixture(scope="module")
+def operator_prometheus(operator, port, tmp_path_factory):
+    """A Prometheus with our rules that has scraped the operator and its broker before and after some traffic."""
+    broker = operator.find("Pod", f"{CLUSTER}-broker-0")["status"]["podIP"]
+    targets = [Target(operator.address, honor_labels=True),
+               Target(f"{broker}:9404", {"namespace": "default", "dohle_cluster": CLUSTER, "dohle_broker": "0"})]
+    files = [f for f in (ROOT / "dashboards/rules").glob("*.yaml") if not f.name.endswith("_test.yaml")]
+    with (contextlib.closing(Load(f"localhost:{port}")) as load,
+          Prometheus(tmp_path_factory.mktemp("prometheus"), targets, files) as started):
+        started.await_scrapes(1)
+        operator.write(manifests(port, 3))  # This makes the operator reconcile between two scrapes.
+        load.produce(30)
+        operator.until("Topic", TOPIC, lambda topic: topic["status"].get("partitions") == 3)
+        eventually(lambda: has_data(started, f'dohle_topic_largest_lag_seconds{{topic="{TOPIC}"}}', True), "the operator sees lag")
+        await_live_member(started)
+        load.produce(30)
+        started.await_scrapes(2)
+        yield started
+
+
+def chosen(text, choice):
+    """A query as Grafana sends it."""
+    text = text.replace("$__rate_interval", RATE_INTERVAL)
+    for name in CHOICES["one"]:
+        text = text.replace(f"${name}", choice if isinstance(choice, str) else choice[name])
+    check("$" not in text, f"a variable that isn't known: {text}")
+    return text
+
+
+def test_boards(operator_prometheus):
+    """Every query and variable of dashboards/*.json has data, both for all clusters and for one."""
+    prometheus = operator_prometheus
+    paths = sorted((ROOT / "dashboards").glob("*.json"))
+    check(len(paths) >= 5, f"only {len(paths)} dashboards")
+    silent = []
+    for path in paths:
+        dashboard = json.loads(path.read_text())
+        for name, choice in CHOICES.items():
+            for panel in dashboard["panels"]:
+                silent += [f"{path.stem}, {panel['title']}, {name}: {target['expr']}" for target in panel.get("targets", [])
+                           if not has_data(prometheus, chosen(target["expr"], choice))]
+            for variable in dashboard["templating"]["list"]:
+                if variable["type"] == "query":
+                    series, label = re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]).groups()
+                    found = {row[label] for row in prometheus.get("series", **{"match[]": chosen(series, choice)}) if label in row}
+                    check(CHOICES["one"][variable["name"]] in found, f"{path.stem}: ${variable['name']} finds {found}")
+    check(not silent, "no data for\n" + "\n".join(silent))
+
+
+def test_alerts(operator_prometheus):
+    """Prometheus evaluates every rule, the recording rules have data, and the alerts use only metrics that exist."""
+    prometheus = operator_prometheus
+    eventually(lambda: all(rule["health"] != "unknown" for group in prometheus.get("rules")["groups"] for rule in group["rules"]), "all rules are evaluated")
+    rules = [rule for group in prometheus.get("rules")["groups"] for rule in group["rules"]]
+    check({rule["type"] for rule in rules} == {"alerting", "recording"}, "rules of both kinds")
+    wrong = [f"{rule['name']}: {rule['lastError']}" for rule in rules if rule["health"] != "ok"]
+    for rule in rules:
+        if rule["type"] == "recording" and not has_data(prometheus, rule["query"]):
+            wrong.append(f"{rule['name']} has no data: {rule['query']}")
+        names = set(re.findall(r"\b(?:up|(?:dohle|kafka|kubelet|process)_\w+)(?=[{\[) ]|$)", re.sub(r"(by|on) \(.*?\)|\{.*?\}", "", rule["query"])))
+        prometheus.query(rule["query"])
+        wrong += [f"{rule['name']} asks for {name}, which isn't there" for name in names
+                  if not name.startswith(FOREIGN) and not has_data(prometheus, name)]
+        check(names, f"{rule['name']} asks for nothing: {rule['query']}")
+    check(not wrong, "\n".join(wrong))
+
+
+def test_rules():
+    """promtool accepts the files in dashboards/rules, and their tests pass."""
+    files = sorted((ROOT / "dashboards/rules").glob("*.yaml"))
+    check(len(files) >= 4, f"only {files}")
+    for path in files:
+        (promtool.test_rules if path.name.endswith("_test.yaml") else promtool.check_rules)(path)
+    # No alert without a test that sees it fire.
+    tests = (ROOT / "dashboards/rules/alerts_test.yaml").read_text()
+    named = re.findall(r"- alert: (\w+)", (ROOT / "dashboards/rules/alerts.yaml").read_text())
+    fired = re.findall(r"""labels: 'ALERTS\{alertname="(\w+)", alertstate="firing",""", tests)
+    equal(sorted(named), sorted(set(fired)), "alerts that a test sees fire")
+
+
+@pytest.mark.usefixtures("operator_prometheus")
+def test_operator(operator):
+    """docs/metrics.md lists exactly the operator's families."""
+    text = operator.get("/metrics")
+    described = documented_families("Of the operator")
+    # The brokers of a Cluster publish these families. tests/local checks them for a cluster that the operator does not run.
+    from_brokers = described.keys() & documented_families("All of them").keys()
+    repeated = [name for name in from_brokers if re.search(rf"^{name}\{{", text, re.MULTILINE)]
+    check(not repeated, f"the operator repeats series of the brokers: {repeated}")
+    wrong = differences(text, described, WITHOUT_SERIES | from_brokers)
+    check(not wrong, "\n".join(wrong))
+    check_metrics(text)
+
+
+def test_operator_without_partitions(tmp_path):
+    """--partition-metrics=false omits the kafka_* families, including their headers."""
+    with LocalOperator(tmp_path / "manifests", OPERATOR_TOPIC.format(name="lost", cluster="nowhere", partitions=1), "--partition-metrics=false") as operator:
+        operator.until("Topic", "lost", lambda topic: topic.get("status", {}).get("conditions"))
+        text = operator.get("/metrics")
+    check("dohle_topic_largest_lag_records" in text and "dohle_topic_condition" in text, "the other families stay")
+    check("kafka_consumergroup_" not in text, "a family of partitions is shown")

@@ -1,0 +1,61 @@
+"""Changes and observations of the Cluster `main` that several scenarios use."""
+
+import json
+import signal
+
+from harness.local_operator import ready, ready_generation
+from harness.scenario import eventually
+from local.world import LONG
+
+
+def scale(world, brokers, **spec):
+    world.write("cluster.yaml", world.cluster(brokers=brokers, **spec))
+
+
+def await_scaled(world, brokers):
+    """Waits until the Cluster is Ready with exactly these broker ids, and a client sees the same brokers."""
+    def reported(cluster):
+        there = [b["id"] for b in cluster["status"].get("brokers", [])]
+        return ready(cluster) and there == brokers
+    world.until("Cluster", "main", reported, f"Ready with brokers {brokers}", LONG)
+    world.await_brokers(brokers)
+
+
+def replicas_of(world, name):
+    """Returns the sorted replicas of each partition of a topic."""
+    return [sorted(r["id"] for r in p["replicas"]) for p in world.places(name)]
+
+
+def container_status(world, broker):
+    return world.get("Pod", f"main-broker-{broker}")["status"]["containerStatuses"][0]
+
+
+def await_in_sync(world):
+    """Waits until both a client and the Cluster's status show all replicas in sync."""
+    def complete():
+        topics = json.loads(world.kcat("-L", "-J")[1])["topics"]
+        return all(len(p["isrs"]) == len(p["replicas"]) for t in topics for p in t["partitions"])
+    eventually(complete, "all replicas are in sync", LONG)
+
+    def reported(cluster):
+        status = cluster["status"]
+        return ready_generation(cluster) and not status.get("underReplicatedPartitions") and not status.get("offlinePartitions")
+    world.until("Cluster", "main", reported, "Ready, all replicas in sync", LONG)
+
+
+def uid_of(world, kind, name):
+    thing = world.get(kind, name)
+    return thing["metadata"]["uid"] if thing else None
+
+
+def volume_of(world, broker):
+    return next(world.state.glob(f"volumes/*/data-main-{broker}"))
+
+
+def damage_volume(world, broker):
+    """Corrupts the broker's meta.properties and kills the broker. Returns a function that repairs the file."""
+    file = volume_of(world, broker) / "log/meta.properties"
+    before = file.read_text()
+    file.write_text("\0" * 512)
+    world.signal_broker(signal.SIGKILL, broker=broker)
+    return lambda: file.write_text(before)

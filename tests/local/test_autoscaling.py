@@ -1,0 +1,134 @@
+"""Topics and Clusters scale with the load of real clients. No record is lost, and the status explains a refusal to scale."""
+
+import re
+import time
+
+import pytest
+
+from harness import packages
+from harness.numbered_producer import NumberedProducer
+from harness.process import Child
+from harness.scenario import check, contains, equal, eventually
+from local.clients import CLIENTS, finish_stream, start_stream
+from local.operations import await_scaled
+from local.world import LONG, topic
+
+SIZE = 1000  # bytes of a record, with its number
+TARGET = "200k"  # bytes a second of a partition
+CALM, BURST = 100, 2400  # records a second; the burst asks for 12 partitions
+REFRESH_MS = 1000  # how old a producer's metadata may get; 5 minutes by default
+
+
+@pytest.fixture(scope="module")
+def shared_world(module_world):
+    return module_world.up(scaled("bursting"), scaled("ordered", keyOrder="Strict"))
+
+
+def scaled(name, most=16, **autoscaling):
+    return topic(name, partitions=4, autoscaling={"maxPartitions": most, "targetBytesPerSecondPerPartition": TARGET, "keyOrder": "Relaxed", **autoscaling})
+
+
+def _load(world, name, rate):
+    """Starts a producer of numbered records of SIZE bytes."""
+    return NumberedProducer([packages.command("kcat", "kcat")], world.bootstrap, name, world.log.parent / f"{name}.producer.err",
+                            "-X", f"topic.metadata.refresh.interval.ms={REFRESH_MS}", "-X", "sticky.partitioning.linger.ms=0",
+                            rate=rate, record=lambda number: f"{number:08d}".ljust(SIZE, "x"))
+
+
+def new_partitions_used(world, name):
+    """Returns how many of the partitions after the fourth have records."""
+    asked = [word for p in range(4, world.partitions(name)) for word in ("-t", f"{name}:{p}:-1")]
+    ends = re.findall(r"offset (\d+)", world.kcat("-Q", *asked)[1]) if asked else []
+    return sum(int(end) > 0 for end in ends)
+
+
+def test_autoscaling_strict(shared_world):
+    """A topic with records and a strict key order does not grow, and its status reports the partitions that the load needs."""
+    world = shared_world
+    load = _load(world, "ordered", BURST)
+    try:
+        contains(world.event("ordered", "PartitionsNotGrown"), "keyOrder is Strict", "the event")
+        held = world.until("Topic", "ordered", lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "KeyOrderStrict", "held up")
+        check(held["status"]["autoscaling"]["wanted"] > 4, held["status"])
+        equal(4, world.partitions("ordered"), "partitions")
+    finally:
+        load.end()
+
+
+def test_autoscaling_burst(shared_world):
+    """A burst adds partitions, the producer uses them, and every record arrives once."""
+    world = shared_world
+    load = _load(world, "bursting", CALM)
+    try:
+        world.until("Topic", "bursting", lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "WithinTargets", "it is looked at")
+        equal(4, world.partitions("bursting"), "partitions before the burst")
+        load.rate = BURST
+        began = time.monotonic()
+        note = world.event("bursting", "PartitionsGrown")
+        decided = time.monotonic()
+        contains(note, "from 4 to ", "the event")
+        contains(note, "Producers have written", "the event")
+        eventually(lambda: world.partitions("bursting") >= 6, "partitions are added")
+        eventually(lambda: new_partitions_used(world, "bursting") >= 2, "the producer uses new partitions")
+        used = time.monotonic()
+        print(f"autoscaling_burst: {note}", flush=True)
+        print(f"autoscaling_burst: decided {decided - began:.1f} s after the burst began, new partitions used {used - decided:.1f} s later", flush=True)
+        world.until("Topic", "bursting", lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "BytesPerSecond", "the status reports the reason")
+    finally:
+        sent = load.end()
+    numbers = sorted(int(line[:8]) for line in world.consume("bursting"))
+    equal(sent, len(numbers), "records")
+    equal(list(range(sent)), numbers, "each record once")
+    partitions = world.partitions("bursting")
+    check(6 <= partitions <= 16, f"{partitions} partitions")
+    # The operator starts again and finds more partitions than spec.partitions: that is as it should be.
+    world.stop()
+    world.start_again()
+    ready = world.ready("Topic", "bursting", LONG)
+    equal(partitions, ready["status"]["partitions"], "partitions after a restart of the operator")
+
+
+class TestLag:
+    def test_autoscaling_lag(self, world):
+        """The topic grows when each partition has a consumer that is too slow. It stops growing unless consumers are added."""
+        world.up(topic("lagging", partitions=2, autoscaling={"maxPartitions": 16, "targetLagSeconds": 1, "keyOrder": "Relaxed"}))
+        load = _load(world, "lagging", 150)
+        readers = Child([packages.python_venv(CLIENTS / "requirements.txt"), CLIENTS / "readers.py", world.bootstrap, "lagging", "slow", 2, 25],
+                        world.log.parent / "readers.err")
+        try:
+            note = world.event("lagging", "PartitionsGrown", LONG)
+            contains(note, "from 2 to 4", "the event")
+            contains(note, "group slow is ", "the event")
+            contains(note, "Its 2 consumers read", "the event")
+
+            def held(thing):
+                return (thing["status"].get("autoscaling") or {}).get("reason") == "FewerConsumersThanPartitions"
+            message = world.until("Topic", "lagging", held, "more partitions would not help", LONG)["status"]["autoscaling"]["message"]
+            contains(message, "It has 2 consumers for 4 partitions, so more partitions would not help", "the status")
+            equal(4, world.partitions("lagging"), "partitions")
+        finally:
+            load.end()
+            readers.process.stdin.close()
+            readers.finish()
+
+
+class TestBrokers:
+    def test_autoscaling_brokers(self, world):
+        """A Cluster gains a fourth broker under load and loses it afterwards. Events explain both steps, and clients see no error."""
+        autoscaling = {"minBrokers": 3, "maxBrokers": 4, "targetBytesPerSecondPerBroker": "100k", "scaleOutStabilizationSeconds": 10,
+                       "scaleInStabilizationSeconds": 15, "cooldownSeconds": 10}
+        world.up(topic("loaded", partitions=6), topic("kept", partitions=6, replicas=2), brokers=3, autoscaling=autoscaling)
+        stream = start_stream(world, "steady", "kept", 6)
+        load = _load(world, "loaded", 10 * CALM)
+        try:
+            contains(world.event("main", "ScaledOut", LONG), "From 3 to 4 brokers", "the event")
+            scaled_out = world.until("Cluster", "main", lambda c: c["status"].get("readyReplicas") == 4, "4 brokers are ready", LONG)
+            equal(4, scaled_out["spec"]["brokers"], "spec.brokers")
+            check(scaled_out["status"]["autoscaling"].get("lastScaleTime"), scaled_out["status"]["autoscaling"])
+            world.until("Cluster", "main", lambda c: c["status"]["autoscaling"]["reason"] == "AtMaxBrokers", "that is the most", LONG)
+        finally:
+            sent = load.end()
+        contains(world.event("main", "ScaledIn", LONG), "From 4 to 3 brokers", "the event")
+        await_scaled(world, [0, 1, 2])
+        equal(sent, len(world.consume("loaded")), "records")
+        finish_stream(world, stream, "kept", 6)

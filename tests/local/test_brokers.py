@@ -1,0 +1,43 @@
+"""The only broker of a Cluster is killed, or it hangs for a while."""
+
+import signal
+
+import pytest
+
+from harness.scenario import equal, eventually
+from local.world import condition, topic
+
+pytestmark = pytest.mark.story
+
+
+@pytest.fixture(scope="module")
+def world(module_world):
+    return module_world.up(topic("ledger", partitions=3))
+
+
+def test_broker_killed(world):
+    """After SIGKILL, the broker is restarted and has every record that it acknowledged."""
+    world.produce("ledger", range(500))
+    old = world.signal_broker(signal.SIGKILL)
+    new = eventually(lambda: world.broker_pid() not in (None, old) and world.broker_pid(), "another process")
+    world.said("ended with signal 9")
+    world.answering()
+    world.ready("Cluster", "main")
+    equal(500, len(world.consume("ledger")), "records after the kill")
+    world.produce("ledger", range(500, 600))
+    world.await_records("ledger", range(600))
+    equal(new, world.broker_pid(), "the broker's process")
+
+
+def test_broker_silent(world):
+    """The status reports a broker that does not respond, and it reports the recovery."""
+    pid = world.signal_broker(signal.SIGSTOP)
+    try:
+        told = world.until("Cluster", "main", lambda c: condition(c).get("status") != "True", "not Ready")
+        world.broker_told = condition(told)["reason"]
+    finally:
+        world.signal_broker(signal.SIGCONT)
+    world.ready("Cluster", "main")
+    world.ready("Topic", "ledger")
+    equal(600, len(world.consume("ledger")), "records")
+    equal("BrokerUnreachable", world.broker_told, f"the reason (process {pid})")

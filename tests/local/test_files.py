@@ -1,0 +1,108 @@
+"""The first steps of a user: the quickstart sample, mistakes in manifests, and the operator's commands."""
+
+import json
+
+import pytest
+
+from harness.broker import free_port
+from harness.process import run
+from harness.scenario import check, contains, equal, eventually
+from local.world import ROOT, executable, topic
+
+pytestmark = [pytest.mark.story, pytest.mark.quick]
+
+
+@pytest.fixture(scope="module")
+def world(module_world):
+    return module_world
+
+
+def test_quickstart(world):
+    """The shipped sample, with other ports, starts a cluster that a real client produces to and consumes from."""
+    external = free_port()
+    text = (ROOT / "manifests/samples/quickstart.yaml").read_text()
+    world.write("quickstart.yaml", text.replace("9092", str(world.port)).replace("9094", str(external)))
+    world.start()
+    line = world.said(r"cluster quickstart is Ready, clients connect to ")
+    contains(line, f"localhost:{world.port}", "where clients connect")
+    contains(line, f"localhost:{external}", "where clients connect")
+    world.said("topic orders is ready with 3 partitions")
+    world.said("topic clicks is ready with 6 partitions")
+    world.await_partitions("orders", 3)
+    world.await_partitions("clicks", 6)
+    world.produce("orders", range(100))
+    world.await_records("orders", range(100))
+    out = world.kcat("-b", f"localhost:{external}", "-C", "-t", "orders", "-o", "beginning", "-e", "-q")[1]
+    equal(100, len(out.splitlines()), "records through the other listener")
+
+
+def test_files_mistakes(world):
+    """Each mistake is reported with its file, line and field, and the existing topics are not affected."""
+    good = (world.directory / "quickstart.yaml").read_text()
+    line = 1 + next(i for i, text in enumerate(good.splitlines()) if "partitions: 3" in text)
+    world.write("quickstart.yaml", good.replace("partitions: 3", "partitons: 3"))
+    world.said(rf"quickstart.yaml:{line}: spec.partitons: .*did you mean partitions")
+    world.write("quickstart.yaml", good.replace("partitions: 3", "partitions: many"))
+    world.said(rf"quickstart.yaml:{line}: spec.partitions: ")
+    world.write("quickstart.yaml", good.replace("partitions: 3", "partitions: 2"))
+    world.said(rf"quickstart.yaml:{line}: spec.partitions: .*can't become fewer")
+    world.write("quickstart.yaml", good.replace("kind: Topic", "kind: Topics"))
+    world.said(r"quickstart.yaml:\d+: kind: ")
+    since = len(world.operator.lines)
+    world.write("quickstart.yaml", good + "\n  - [")
+    world.said(r"quickstart.yaml:\d+: not YAML", since=since)
+    equal(3, world.partitions("orders"), "the partitions after the mistakes")
+    equal(100, len(world.consume("orders")), "records after all that")
+    world.write("quickstart.yaml", good)
+    world.ready("Topic", "orders")
+    owned = good.replace("brokers: 1", "brokers: 1\n  config: {log.dirs: /tmp}")
+    world.write("quickstart.yaml", owned)
+    world.said(r"quickstart.yaml:\d+: spec.config.*log.dirs")
+    world.write("quickstart.yaml", good)
+
+
+def test_commands_get_and_describe(world):
+    contains(world.command("get", "clusters"), "quickstart", "get clusters")
+    out = world.command("get", "topics")
+    contains(out, "orders", "get topics")
+    contains(out, "6 partitions", "get topics")
+    contains(world.command("get", "Topic", "clicks"), "clicks", "get Topic clicks")
+    contains(world.command("get", "pods"), "quickstart-broker-0", "get pods")
+    world.event("orders", "TopicCreated")
+    out = world.command("describe", "topic", "orders")
+    contains(out, "TopicCreated", "describe topic orders")
+    contains(out, '"partitions": 3', "describe topic orders")
+    contains(world.command("describe", "topic", "nothing", ok=False), "no Topic called nothing", "describe of what isn't there")
+    contains(world.command("get", "widgets", ok=False), "widgets", "get of a kind that isn't there")
+
+
+def test_commands_apply_and_delete(world, tmp_path):
+    file = tmp_path / "invoices.yaml"
+    file.write_text(json.dumps(topic("invoices", "quickstart", partitions=2)))
+    contains(world.command("apply", file), "1 resources", "apply")
+    world.ready("Topic", "invoices")
+    world.await_partitions("invoices", 2)
+    file.write_text("kind: [")
+    contains(world.command("apply", file, ok=False), "invoices.yaml:2: not YAML", "apply of a file that can't be read")
+    contains(world.command("delete", "topic", "invoices"), "taken out", "delete")
+    world.gone("Topic", "invoices")
+    world.await_partitions("invoices", 0)
+    # One of several in a file: the others stay.
+    world.command("delete", "topic", "orders")
+    world.gone("Topic", "orders")
+    world.ready("Topic", "clicks")
+    check("name: clicks" in (world.directory / "quickstart.yaml").read_text(), "the file lost another Topic")
+    contains(world.command("delete", "topic", "orders", ok=False), "no file", "delete of what isn't there")
+
+
+def test_second_operator_is_refused(world):
+    """A second operator on the same directory explains why it does not start."""
+    code, out, err = run([executable(), "--local", world.directory, "--plain", "--metrics-port", "0"], check=False)
+    equal(1, code, "exit code of a second operator")
+    contains(out + err, "another operator runs", "what it says")
+
+
+def test_stopped_operator(world):
+    world.stop()
+    contains(world.command("get", "topics", ok=False), "no operator runs", "get without an operator")
+    eventually(lambda: world.broker_pid("quickstart") is None, "the broker has stopped with its operator")

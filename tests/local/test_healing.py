@@ -1,0 +1,112 @@
+"""The operator repairs brokers that do not recover by themselves, and no acknowledged record is lost."""
+
+import signal
+
+import pytest
+
+from harness.scenario import check, equal, eventually
+from local.clients import finish_stream, start_stream
+from local.operations import await_in_sync, container_status, damage_volume, uid_of, volume_of
+from local.world import LONG, condition, topic
+
+HEALING = {"replaceAfterSeconds": 10}
+
+
+@pytest.fixture(scope="module")
+def world(module_world):
+    return module_world.up(brokers=3, healing=HEALING)
+
+
+def _another(world, kind, name, uid):
+    eventually(lambda: uid_of(world, kind, name) not in (None, uid), f"another {kind} {name}", LONG)
+
+
+def _degraded(world, text):
+    world.until("Cluster", "main", lambda c: text in condition(c, "Degraded").get("message", ""), f"Degraded: {text}", LONG)
+
+
+def test_healing_hung(world):
+    """A broker that is stopped with SIGSTOP is restarted when the quorum misses it, before its liveness probe fails."""
+    world.write("hung.yaml", topic("hung", partitions=6, replicas=3))
+    world.ready("Topic", "hung")
+    # By default a client waits for a minute where a broker is silent.
+    stream = start_stream(world, "hung", "hung", 6, hasty=True)
+    for broker in (0, 1):
+        pod = f"main-broker-{broker}"
+        before, pid = uid_of(world, "Pod", pod), world.signal_broker(signal.SIGSTOP, broker=broker)
+        _another(world, "Pod", pod, before)
+        eventually(lambda b=broker, p=pid: world.broker_pid(broker=b) not in (None, p), "another process", LONG)
+        await_in_sync(world)
+    check("the quorum hasn't heard broker" in world.event("main", "RestartHungBroker"), "the event says why")
+    finish_stream(world, stream, "hung", 6)
+
+
+def test_healing_damaged(world):
+    """A broker with an unreadable volume gets an empty one, and it copies its replicas from the other brokers."""
+    world.write("filled.yaml", topic("filled", partitions=6, replicas=3))
+    world.ready("Topic", "filled")
+    stream = start_stream(world, "filled", "filled", 6)
+    claim = uid_of(world, "PersistentVolumeClaim", "data-main-1")
+    damage_volume(world, 1)
+    _degraded(world, "broker 1 ended with code 3, as it can't use its data")
+    _another(world, "PersistentVolumeClaim", "data-main-1", claim)
+    await_in_sync(world)
+    equal(6, len(list(volume_of(world, 1).glob("log/filled-*"))), "replicas on the new disk")
+    check("data-main-1" in world.event("main", "ReplaceClaim"), "the event names the claim")
+    finish_stream(world, stream, "filled", 6)
+
+
+def _fence(world, broker=None):
+    """Stops a broker gracefully. Without a broker, it lets all brokers run."""
+    cluster = world.cluster(brokers=3, healing=HEALING)
+    cluster["metadata"]["annotations"] = {} if broker is None else {"dohle.dev/fence": str(broker)}
+    world.write("cluster.yaml", cluster)
+
+
+def test_healing_corrupt(world):
+    """A broker fetches a log again if recovery cannot truncate the corrupt part. It keeps its other logs."""
+    world.write("torn.yaml", topic("torn", partitions=3, replicas=3))
+    world.ready("Topic", "torn")
+    stream = start_stream(world, "torn", "torn", 3, rate=1000)
+    logs = [volume_of(world, 1) / f"log/torn-{partition}/00000000000000000000.log" for partition in range(3)]
+    eventually(lambda: all(log.stat().st_size > 100_000 for log in logs), "enough for an index", LONG)
+    _fence(world, 1)
+    eventually(lambda: world.broker_pid(broker=1) is None, "the broker is stopped", LONG)
+    untouched = logs[1].stat().st_ino
+    size = logs[0].stat().st_size
+    with open(logs[0], "r+b") as log:
+        log.write(b"\x5a" * (size // 2))
+    (logs[0].parent / "leader-epoch-checkpoint").write_text("torn, too")
+    for snapshot in logs[0].parent.glob("*.snapshot"):
+        snapshot.unlink()
+    _fence(world)
+    await_in_sync(world)
+    check(any("torn-0 is corrupt and is removed" in line for line in _broker_log(world, 1)), "the broker says why")
+    equal(untouched, logs[1].stat().st_ino, "the file of another partition")
+    finish_stream(world, stream, "torn", 3)
+    check(logs[0].stat().st_size > size, "all of it is there again")
+
+
+def _broker_log(world, broker):
+    return (world.state / f"logs/default_main-broker-{broker}_broker.log").read_text(errors="replace").splitlines()
+
+
+def test_healing_last_copy(world):
+    """The operator does not replace a damaged volume that may hold the last copy of a partition."""
+    world.write("alone.yaml", topic("alone", partitions=3, replicas=1))
+    world.ready("Topic", "alone")
+    world.produce("alone", range(300))
+    broker = eventually(lambda: world.places("alone"), "a client sees the topic")[0]["leader"]
+    claim = f"data-main-{broker}"
+    before = uid_of(world, "PersistentVolumeClaim", claim)
+    restarts = container_status(world, broker)["restartCount"]
+    mend = damage_volume(world, broker)
+    _degraded(world, "has no other in-sync replica: what is on the disk may be the last copy")
+    # Started again and again, for longer than it has to come back.
+    eventually(lambda: container_status(world, broker)["restartCount"] >= restarts + 3, "three restarts", LONG)
+    equal(before, uid_of(world, "PersistentVolumeClaim", claim), "the claim")
+    step = next(s for s in world.get("Cluster", "main")["status"]["plan"] if s["action"] == "ReplaceClaim")
+    check("the last copy" in step["blockedBy"], step)
+    mend()
+    await_in_sync(world)
+    equal(300, len(world.consume("alone")), "records")

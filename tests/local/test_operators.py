@@ -1,0 +1,85 @@
+"""The operator itself is stopped, killed and interrupted."""
+
+import signal
+
+import pytest
+
+from harness.scenario import contains, equal, eventually
+from local.world import topic
+
+pytestmark = pytest.mark.story
+
+
+@pytest.fixture(scope="module")
+def world(module_world):
+    return module_world.up(topic("books", partitions=2))
+
+
+def test_operator_stopped_and_started(world):
+    """SIGTERM stops the brokers gracefully, and the next start restores the cluster with its data."""
+    world.produce("books", range(100))
+    cluster = world.ready("Cluster", "main")["status"]["clusterId"]
+    old = world.broker_pid()
+    world.stop()
+    eventually(lambda: world.broker_pid() is None, "no broker is left")
+    log = (world.state / "logs/default_main-broker-0_broker.log").read_text()
+    contains(log.lower(), "stopped", "the broker's last words")
+    world.start_again()
+    equal(cluster, world.ready("Cluster", "main")["status"]["clusterId"], "cluster id")
+    world.ready("Topic", "books")
+    world.answering()
+    equal(100, len(world.consume("books")), "records")
+    eventually(lambda: world.broker_pid() not in (None, old), "another process")
+
+
+def test_operator_killed(world):
+    """After SIGKILL, no broker outlives the operator, and no data is lost."""
+    world.produce("books", range(100, 200))
+    old = world.broker_pid()
+    world.kill()
+    eventually(lambda: world.broker_pid() is None, "the broker ended with the operator")
+    world.start_again()
+    world.ready("Cluster", "main")
+    world.ready("Topic", "books")
+    world.answering()
+    eventually(lambda: world.broker_pid() not in (None, old), "another process")
+    equal(200, len(world.consume("books")), "records")
+
+
+def test_operator_changed_while_away(world):
+    """The operator applies the edits and deletions that were made while it was not running."""
+    world.write("more.yaml", topic("leaving"))
+    world.ready("Topic", "leaving")
+    world.stop()
+    world.remove("more.yaml")
+    world.write("topics.yaml", topic("books", partitions=6))
+    world.start_again()
+    world.until("Topic", "books", lambda t: t["status"].get("partitions") == 6, "6 partitions")
+    world.gone("Topic", "leaving")
+    world.await_partitions("leaving", 0)
+
+
+def test_operator_interrupted(world):
+    """Ctrl-C stops the operator and its broker."""
+    world.operator.process.send_signal(signal.SIGINT)
+    equal(0, world.operator.finish(), "exit code")
+    world.operator = None
+    eventually(lambda: world.broker_pid() is None, "no broker is left")
+
+
+def test_operator_interrupted_twice(world):
+    """The first Ctrl-C waits for the grace period of a hung broker. The second one ends the operator at once."""
+    if world.operator is None:
+        world.start_again()
+    world.ready("Cluster", "main")
+    world.signal_broker(signal.SIGSTOP)
+    process = world.operator.process
+
+    def ended():
+        if process.poll() is None:
+            process.send_signal(signal.SIGINT)
+        return process.poll() is not None
+    eventually(ended, "the operator ends", interval_s=0.5)
+    equal(-signal.SIGINT, process.returncode, "how it ended")
+    world.operator = None
+    eventually(lambda: world.broker_pid() is None, "no broker is left")

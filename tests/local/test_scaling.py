@@ -1,0 +1,150 @@
+"""A Cluster grows, shrinks, hibernates and wakes under load. No record is lost or duplicated, and clients see no error."""
+
+import json
+import re
+
+import pytest
+
+from harness.scenario import check, equal, eventually
+from local.clients import finish_stream, start_stream
+from local.operations import await_scaled, replicas_of, scale
+from local.world import LONG, condition, topic
+
+pytestmark = pytest.mark.story
+
+
+@pytest.fixture(scope="module")
+def world(module_world):
+    return module_world.up(topic("early", partitions=2), brokers=1)
+
+
+@pytest.mark.quick
+def test_scaling_one_to_three(world):
+    """A Cluster grows from one broker to three under load. Ready implies that the quorum has grown as well."""
+    stream = start_stream(world, "growing", "early", 2)
+    scale(world, 3)
+    await_scaled(world, [0, 1, 2])
+    finish_stream(world, stream, "early", 2)
+
+
+@pytest.mark.quick
+def test_scaling_replicas_change(world):
+    """A topic gains and loses replicas under load, and the throttle is removed afterwards."""
+    scale(world, 3, balance={"throttle": "20M"})
+    world.write("copied.yaml", topic("copied", partitions=4, replicas=1))
+    world.ready("Topic", "copied", LONG)
+    stream = start_stream(world, "copying", "copied", 4)
+    for replicas in (3, 2):
+        world.write("copied.yaml", topic("copied", partitions=4, replicas=replicas))
+        world.until("Topic", "copied", lambda t, n=replicas: t["status"].get("replicas") == n and condition(t).get("status") == "True",
+                    f"Ready with {replicas} replicas", LONG)
+        eventually(lambda n=replicas: [n] * 4 == [len(p) for p in replicas_of(world, "copied")], f"each partition has {replicas} replicas")
+    world.write("copied.yaml", topic("copied", partitions=4, replicas=4))
+    check("3 brokers" in world.not_ready("copied", "TooFewBrokers", LONG), "the condition does not name the number of brokers")
+    world.write("copied.yaml", topic("copied", partitions=4, replicas=2))
+    world.ready("Topic", "copied", LONG)
+    eventually(lambda: not _throttles(world), "the throttle goes soon after the last copy")
+    scale(world, 3)
+    finish_stream(world, stream, "copied", 4)
+
+
+@pytest.mark.quick
+def test_scaling_three_to_five_to_three(world):
+    """Two brokers are added and removed again. Their replicas move away first, and clients see no error."""
+    world.write("moved.yaml", topic("moved", partitions=6, replicas=3))
+    world.ready("Topic", "moved", LONG)
+    stream = start_stream(world, "moving", "moved", 6)
+    eventually(lambda: not _throttles(world), "no throttle is left from before", LONG)
+    since = len(world.operator.lines)
+    scale(world, 5)
+    await_scaled(world, [0, 1, 2, 3, 4])
+    _throttled(world, since)
+    world.write("spread.yaml", topic("spread", partitions=10, replicas=3))
+    world.ready("Topic", "spread", LONG)
+    eventually(lambda: any(b > 2 for p in replicas_of(world, "spread") for b in p), "the new brokers hold some of a new topic")
+    world.produce("spread", range(1000))
+    scale(world, 3)
+    await_scaled(world, [0, 1, 2])
+    eventually(lambda: [[0, 1, 2]] * 10 == replicas_of(world, "spread"), "replicas are on the brokers that stay")
+    world.await_records("spread", range(1000))
+    for broker in (3, 4):
+        world.until("PersistentVolumeClaim", f"data-main-{broker}", lambda c: c["metadata"]["annotations"].get("dohle.dev/removal") == "done",
+                    f"the removal of broker {broker} is done")
+    finish_stream(world, stream, "moved", 6)
+
+
+def _throttles(world):
+    """Returns whether the last throttle that the operator set is still in place."""
+    rates = [line for line in world.operator.lines if re.search(r"AlterConfig Cluster/main: .*throttled\.rate", line)]
+    return bool(rates) and "back to its default" not in rates[-1]
+
+
+def _throttled(world, since):
+    """Checks that the operator sets a default throttle that leaves bandwidth for clients, and removes it again."""
+    rate = r"AlterConfig Cluster/main: .*leader\.replication\.throttled\.rate"
+    said = world.said(rf"{rate}=\d+", LONG, since)
+    bytes_per_second = int(re.search(r"leader\.replication\.throttled\.rate=(\d+)", said).group(1))
+    check(25_000_000 < bytes_per_second <= 100_000_000, f"the throttle is not near four fifths of 125 MB/s: {said}")
+    world.said(rf"{rate} back to its default", LONG, since)
+
+
+def test_scaling_taken_back(world):
+    """A scale-in is reverted halfway. The broker keeps running and receives new replicas again."""
+    scale(world, 4)
+    await_scaled(world, [0, 1, 2, 3])
+    world.write("back.yaml", topic("back", partitions=12, replicas=3), topic("heavy", partitions=12, replicas=3))
+    for name in ("back", "heavy"):
+        world.ready("Topic", name, LONG)
+    # The leaving broker holds more than 20 MB and copies 1 MB per second, which leaves time to revert the change.
+    slow = {"balance": {"throttle": "1M"}}
+    scale(world, 4, **slow)
+    world.produce("heavy", ["x" * 100_000] * 300, "-X", "sticky.partitioning.linger.ms=0")
+    stream = start_stream(world, "wavering", "back", 12)
+    pid = world.broker_pid(broker=3)
+    since = len(world.operator.lines)
+    scale(world, 3, **slow)
+    world.said("MoveReplicas Broker/3", LONG, since)
+    scale(world, 4, **slow)
+    world.said("Uncordon Broker/3", LONG, since)
+    await_scaled(world, [0, 1, 2, 3])
+    equal(pid, world.broker_pid(broker=3), "the process of the broker that stayed")
+    made = []
+
+    def placed():
+        """The controller learns only from the broker's next heartbeat that the broker is no longer cordoned."""
+        made.append(f"after-{len(made)}")
+        world.write(f"{made[-1]}.yaml", topic(made[-1], partitions=8, replicas=3))
+        world.ready("Topic", made[-1], LONG)
+        return any(3 in p for p in replicas_of(world, made[-1]))
+    eventually(placed, "the broker that stayed gets new replicas", LONG)
+    scale(world, 3)
+    await_scaled(world, [0, 1, 2])
+    finish_stream(world, stream, "back", 12)
+
+
+def test_scaling_refused(world):
+    """The operator refuses to scale below the replication factor of a topic, and it restarts no broker."""
+    before = [world.broker_pid(broker=b) for b in range(3)]
+    scale(world, 2)
+    message = world.until("Cluster", "main", lambda c: "more than the 2 brokers that would be left" in json.dumps(c["status"]), "the refusal", LONG)
+    equal("True", condition(message, "Degraded").get("status"), "Degraded")
+    scale(world, 3)
+    await_scaled(world, [0, 1, 2])
+    equal(before, [world.broker_pid(broker=b) for b in range(3)], "processes")
+
+
+def test_scaling_hibernates(world):
+    """Hibernation stops all brokers and keeps the volumes. The same cluster returns, also after the operator restarts."""
+    first = world.ready("Cluster", "main", LONG)["status"]["clusterId"]
+    records = sorted(world.consume("moved"))
+    scale(world, 3, hibernated=True)
+    world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Hibernated", "Hibernated", LONG)
+    equal([None] * 3, [world.broker_pid(broker=b) for b in range(3)], "processes")
+    equal([], world.objects("Pod"), "Pods")
+    world.stop()
+    world.start_again()
+    world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Hibernated", "Hibernated still", LONG)
+    scale(world, 3)
+    await_scaled(world, [0, 1, 2])
+    equal(first, world.get("Cluster", "main")["status"]["clusterId"], "id of the cluster")
+    equal(records, sorted(world.consume("moved")), "records")

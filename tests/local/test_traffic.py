@@ -1,0 +1,141 @@
+"""Under a steady skewed load, the traffic of the brokers converges, and then nothing moves any more.
+
+The traffic of a broker is computed from the client's own counts and from the leaders that a client sees. All
+settings of the Cluster are the defaults.
+"""
+
+import json
+import signal
+import time
+
+from harness import packages
+from harness.process import Child
+from harness.scenario import check, equal, eventually
+from local.clients import CLIENTS
+from local.operations import await_scaled, scale
+from local.world import LONG, topic
+
+TOLERANCE = 0.1
+UNIT = 20_000  # The bytes per second of a partition with weight 1.
+# The operator reacts to a change within five samples that are 10 s apart, so a quiet period must be longer.
+QUIET_S = 55
+# The weights of both lists can be divided evenly among the brokers.
+WEIGHTS_FOR_THREE = [10, 6, 5, 4, 4, 3, 2, 1, 1, 0, 0, 0]
+WEIGHTS_FOR_FIVE = [10, 8, 6, 5, 5, 4, 3, 3, 2, 2, 1, 1, 0, 0, 0]
+
+
+def _places(world, name):
+    return sorted(world.places(name), key=lambda place: place["partition"])
+
+
+def _leaders(world, name):
+    return [place["leader"] for place in _places(world, name)]
+
+
+def _assignments(world):
+    return {name: [[replica["id"] for replica in place["replicas"]] for place in _places(world, name)] for name in ("busy", "idle")}
+
+
+class SkewedLoad:
+    """Sends the heaviest weights to the partitions of the first broker. `readers` lists indexes of weights for each consumer."""
+
+    def __init__(self, world, brokers, weights, readers=None):
+        self.world, self.brokers = world, brokers
+        leaders = eventually(lambda: _leaders(world, "busy"), "a client sees the topic")
+        self.by_weight = sorted(range(len(weights)), key=lambda partition: leaders[partition])
+        self.rates = [UNIT * weights[self.by_weight.index(partition)] for partition in range(len(weights))]
+        read = [[self.by_weight[index] for index in reader] for reader in readers or [range(len(weights))]]
+        python = packages.python_venv(CLIENTS / "requirements.txt")
+        self.client = Child([python, CLIENTS / "skewed_load.py", world.bootstrap, "busy", json.dumps(self.rates), json.dumps(read)],
+                            world.log.parent / "load.err")
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.client.kill()
+
+    def run_for(self, seconds):
+        """Lets the load run, and returns the bytes that each partition received and sent in that time."""
+        first = len(self.client.lines)
+        self.client.wait_for(lambda lines: len(lines) > first + seconds, "the client reports its counts", seconds + 30)
+        before, after = (json.loads(self.client.lines[index]) for index in (first, first + seconds))
+        return {way: [new - old for old, new in zip(before[way], after[way])] for way in before}
+
+    def imbalance(self, counts):
+        """Returns by what fraction the bytes in or out of a broker differ from the mean, at most."""
+        leaders = _leaders(self.world, "busy")
+        worst = 0
+        for way, of_partitions in counts.items():
+            loads = [sum(n for n, leader in zip(of_partitions, leaders) if leader == broker) for broker in range(self.brokers)]
+            check(sum(loads) > 0, f"the client counted no bytes {way}")
+            worst = max(worst, *(abs(load * self.brokers / sum(loads) - 1) for load in loads))
+        return worst
+
+    def converge(self):
+        began = time.monotonic()
+        before = self.imbalance(self.run_for(8))
+        check(before > 3 * TOLERANCE, f"the load should be skewed at first, but the imbalance is {before:.0%}")
+        eventually(lambda: self.imbalance(self.run_for(4)) <= TOLERANCE and not self.world.get("Cluster", "main")["status"].get("plan"),
+                   "the traffic converges and the plan is finished", LONG)
+        print(f"      The imbalance of {before:.0%} was resolved after {time.monotonic() - began:.0f} s.", flush=True)
+        leaders = _leaders(self.world, "idle")
+        counts = [leaders.count(broker) for broker in range(self.brokers)]
+        check(max(counts) - min(counts) <= 1, f"the brokers lead {counts} partitions of the idle topic")
+
+    def stays_still(self, disturb):
+        """Checks that no partition is reassigned during or after disturb(), and that the traffic is still even."""
+        assignments = _assignments(self.world)
+        operator, since = self.world.operator, len(self.world.operator.lines)
+        disturb()
+        self.run_for(QUIET_S - 20)
+        after = self.imbalance(self.run_for(20))
+        lines = self.world.operator.lines[since if self.world.operator is operator else 0:]
+        equal([], [line for line in lines if "the plan reassigns" in line], "reassignments after the balance")
+        equal(assignments, _assignments(self.world), "the replicas of each partition")
+        check(after <= TOLERANCE, f"a broker's traffic differs from the mean by {after:.0%}")
+        print(f"      Nothing moved afterwards, and the imbalance is {after:.1%}.", flush=True)
+
+
+def _start(world, weights, replicas):
+    world.up(topic("busy", partitions=len(weights), replicas=replicas), topic("idle", partitions=6, replicas=replicas), brokers=3)
+
+
+class TestOneReplica:
+    def test_traffic_one_replica(self, world):
+        """Replicas have to move. Consumers read only three partitions, so bytes out differ from bytes in. A spike moves nothing."""
+        _start(world, WEIGHTS_FOR_THREE, replicas=1)
+        with SkewedLoad(world, 3, WEIGHTS_FOR_THREE, readers=[[1, 5, 6], [5, 6], [6]]) as load:
+            load.converge()
+
+            def spike():
+                load.client.send(json.dumps([rate or 30 * UNIT for rate in load.rates]))
+                load.run_for(10)
+                load.client.send(json.dumps(load.rates))
+            load.stays_still(spike)
+
+
+class TestLeadersOnly:
+    def test_traffic_leaders_only(self, world):
+        """Every broker has every partition, so only leadership can move. A restart of the operator moves nothing."""
+        _start(world, WEIGHTS_FOR_THREE, replicas=3)
+        with SkewedLoad(world, 3, WEIGHTS_FOR_THREE) as load:
+            load.converge()
+
+            def restart_operator():
+                world.stop()
+                world.start_again()
+                world.ready("Cluster", "main", LONG)
+            load.stays_still(restart_operator)
+
+
+class TestFiveBrokers:
+    def test_traffic_five_brokers(self, world):
+        """The cluster grows from three to five brokers before the load starts. A crash of a broker moves nothing."""
+        _start(world, WEIGHTS_FOR_FIVE, replicas=3)
+        scale(world, 5)
+        await_scaled(world, [0, 1, 2, 3, 4])
+        eventually(lambda: sorted(_leaders(world, "busy")) == sorted(3 * list(range(5))), "each broker leads three partitions", LONG)
+        with SkewedLoad(world, 5, WEIGHTS_FOR_FIVE) as load:
+            load.converge()
+            load.stays_still(lambda: world.signal_broker(signal.SIGKILL, broker=4))

@@ -1,0 +1,80 @@
+"""Three brokers move to another image and back under load. The feature levels are raised after the soak time."""
+
+import pytest
+
+from harness.scenario import check, equal
+from local.clients import finish_stream, start_stream
+from local.world import LONG, condition, topic
+
+OLDER, NEWER = "29", "30"  # of metadata.version: of Kafka 4.2, and of the broker's own release
+
+pytestmark = pytest.mark.story
+
+
+@pytest.fixture(scope="module")
+def world(module_world):
+    module_world.write("cluster.yaml", _cluster(module_world, 3600))
+    module_world.start()
+    module_world.ready("Cluster", "main", LONG)
+    return module_world
+
+
+def _cluster(world, soak, **more):
+    # The cluster is made as one of an older release was.
+    return world.cluster(brokers=3, config={"dohle.release.version": "4.2"}, upgrade={"soakSeconds": soak}, **more)
+
+
+def _upgrade(world):
+    return world.get("Cluster", "main")["status"]["upgrade"]
+
+
+def _level(world):
+    return _upgrade(world)["levels"]["metadata.version"]
+
+
+def _processes(world):
+    return [world.broker_pid(broker=b) for b in range(3)]
+
+
+def test_upgrades_soak(world):
+    """The Cluster is Ready during the soak time, and its plan states when the levels will be raised."""
+    world.produce("books", range(100))
+
+    def waits(cluster):
+        return any(step["object"] == "Feature/metadata.version" and "it soaks until" in step.get("blockedBy", "") for step in cluster["status"].get("plan", []))
+    cluster = world.until("Cluster", "main", waits, "it soaks", LONG)
+    equal("True", condition(cluster).get("status"), "Ready")
+    equal(OLDER, _level(world), "metadata.version")
+
+
+def test_upgrades_there_and_back(world):
+    """The image is changed and reverted within the soak time. No level is raised, and clients see no error."""
+    world.write("editions.yaml", topic("editions", partitions=6, replicas=3))
+    world.ready("Topic", "editions", LONG)
+    stream = start_stream(world, "reprinted", "editions", 6)
+    first, before = _upgrade(world), _processes(world)
+    world.write("cluster.yaml", _cluster(world, 3600, image="dohle-broker:other"))
+    world.until("Cluster", "main", lambda c: c["status"]["upgrade"].get("image") == "dohle-broker:other", "the other image", LONG)
+    world.ready("Cluster", "main", LONG)
+    other = _processes(world)
+    check(None not in other and not set(before) & set(other), f"processes {before}, then {other}")
+    world.write("cluster.yaml", _cluster(world, 3600, image=first["image"]))
+    world.until("Cluster", "main", lambda c: c["status"]["upgrade"].get("image") == first["image"], "the first image", LONG)
+    world.ready("Cluster", "main", LONG)
+    equal(OLDER, _level(world), "metadata.version")
+    equal(["dohle-broker:other", first["image"]], [i["image"] for i in _upgrade(world)["images"]], "images that ran")
+    finish_stream(world, stream, "editions", 6)
+    equal(100, len(world.consume("books")), "records of before")
+
+
+def test_upgrades_raise_levels(world):
+    """After the soak time the levels are raised without a restart, and an event reports them."""
+    before = _processes(world)
+    world.write("cluster.yaml", _cluster(world, 1))
+    world.until("Cluster", "main", lambda c: c["status"]["upgrade"]["levels"].get("metadata.version") == NEWER, "the level is raised", LONG)
+    note = world.event("main", "RaiseFeatureLevel")
+    check(f"metadata.version {OLDER} to {NEWER}: 3 brokers run " in note, note)
+    world.until("Cluster", "main", lambda c: "levelsOf" in c["status"]["upgrade"] and "plan" not in c["status"], "nothing is left to do", LONG)
+    world.ready("Cluster", "main", LONG)
+    equal(before, _processes(world), "processes; an image that isn't named any more goes on")
+    equal(100, len(world.consume("books")), "records")
