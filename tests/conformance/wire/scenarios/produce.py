@@ -175,7 +175,6 @@ def produce_sequences(t):
 @scenario
 def init_producer_id(t):
     producer_id(t)
-    for version in t.versions("InitProducerId"):
-        t.ask("InitProducerId", version, transactionalId=None, transactionTimeoutMs=60000)
+    answers = [t.ask("InitProducerId", version, transactionalId=None, transactionTimeoutMs=60000) for version in t.versions("InitProducerId")]
     t.ask("InitProducerId", 4, transactionalId="", transactionTimeoutMs=60000)
-    t.ask("InitProducerId", 4, transactionalId=None, transactionTimeoutMs=60000, producerId=5, producerEpoch=3)
+    t.ask("InitProducerId", 4, transactionalId=None, transactionTimeoutMs=60000, producerId=answers[3]["producerId"], producerEpoch=3)

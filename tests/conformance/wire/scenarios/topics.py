@@ -12,6 +12,7 @@ def _create(t, version, *topics, **more):
 
 @scenario
 def create_topics_refusals(t):
+    t.await_group_coordinator()  # One of the refusals needs __consumer_offsets to exist.
     for version in t.versions("CreateTopics"):
         for name in ("", ".", "..", "a b", "ü", "a/b", "x" * 250, "__consumer_offsets"):
             _create(t, version, {"name": name, "numPartitions": 1, "replicationFactor": 1}, validateOnly=True)
