@@ -28,7 +28,7 @@ run-broker: deps-build  ## starts a bare broker: localhost:9092, data in ./dohle
 
 test: deps-test unit  ## builds, runs the unit tests, then real clients and tools against the broker
 	@tests/run conformance/ local/ -- -n 12
-	@tests/interop/run --broker dohle
+	@tests/run interop/ -- -m quick
 
 local: deps-test build  ## the operator without Kubernetes, as a user meets it (ARGS="-k topic_")
 	@tests/run local/ -- -n 12 $(ARGS)
@@ -36,8 +36,8 @@ local: deps-test build  ## the operator without Kubernetes, as a user meets it (
 unit: build  ## builds and runs what ctest runs: unit tests, simulations, tests/tidy
 	@ctest --test-dir build --output-on-failure -j $(JOBS)
 
-chaos: deps-test deps-chaos build  ## real clusters in network namespaces: cuts, kills, full disks, wrong clocks; needs root (ARGS="--seed 7")
-	@tests/interop/run --broker dohle --only chaos/ $(ARGS)
+chaos: deps-test deps-chaos build  ## real clusters in network namespaces: cuts, kills, full disks, wrong clocks; needs root (ARGS="-k deaf")
+	@tests/run chaos/ -- $(ARGS)
 
 e2e: deps-e2e image  ## runs Dohle on a real Kubernetes that it brings up itself; needs root (ARGS="--keep", "--only topic_")
 	@tests/e2e/run $(ARGS)

@@ -8,12 +8,12 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "interop"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from harness import broker as brokers  # noqa: E402
 from harness import history  # noqa: E402
 from harness.cluster import BOTH, Cluster  # noqa: E402
 from harness.scenario import eventually  # noqa: E402
-from scenarios.cluster_ground import stream_argv  # noqa: E402
+from interop.ground import stream_argv  # noqa: E402
 from servers import LOAD, Malfunction, java_of_apache, load  # noqa: E402
 
 MIB = 2**20

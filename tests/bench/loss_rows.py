@@ -9,7 +9,7 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "interop"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from harness import history  # noqa: E402
 from harness.broker import free_port  # noqa: E402
 from harness.cluster_state import ClusterState  # noqa: E402
@@ -18,7 +18,7 @@ from harness.process import Failure  # noqa: E402
 from harness.scenario import eventually  # noqa: E402
 from operator_rows import Door, until  # noqa: E402
 from scale_rows import BALANCE, CLUSTER, LONG_S, THROTTLE_MB, Brokers, fill  # noqa: E402
-from scenarios.cluster_ground import stream_argv  # noqa: E402
+from interop.ground import stream_argv  # noqa: E402
 
 MB = 10**6
 HEALING = "  healing: {replaceAfterSeconds: 10}\n"

@@ -12,7 +12,7 @@ import time
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "interop"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from harness import history, packages  # noqa: E402
 from harness.broker import free_port  # noqa: E402
 from harness.cluster_state import ClusterState  # noqa: E402
@@ -21,7 +21,7 @@ from harness.numbered_producer import NumberedProducer  # noqa: E402
 from harness.process import Failure, run  # noqa: E402
 from harness.scenario import eventually  # noqa: E402
 from operator_rows import TOPIC, Door, resident_mib, until  # noqa: E402
-from scenarios.cluster_ground import stream_argv  # noqa: E402
+from interop.ground import stream_argv  # noqa: E402
 
 LONG_S = 900
 SETTLE_S = 20

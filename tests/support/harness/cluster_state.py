@@ -19,12 +19,14 @@ class ClusterState:
         self._connections = {}
 
     def ask(self, node, api, version, body):
+        """Sends a request and returns the response. Waits for the request's own timeoutMs, if it has one, plus ten seconds."""
         if ClusterState._protocol is None:
             ClusterState._protocol = wire.Protocol()
         protocol = ClusterState._protocol
         try:
             connection = self._connections.get(node) or wire.Connection(node.port, timeout_s=10 * PATIENCE, host=node.host)
             self._connections[node] = connection
+            connection.set_timeout(body.get("timeoutMs", 0) / 1000 + 10 * PATIENCE)
             connection.send(protocol.request(api, version, body))
             data = connection.receive()
         except OSError as error:

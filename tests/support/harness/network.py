@@ -1,15 +1,15 @@
 """Where a cluster's nodes have their addresses: ports of localhost, or each node in a network namespace of its own, so that the network between
 any two of them, or between one and the clients, can be cut or made lossy, both ways or one way.
 
-Namespaces need root. They live inside of namespaces of the whole run (`enter`), so that nothing of them is left when its processes are gone,
-however that came about: the machine never sees their interfaces and mounts.
+Namespaces need root. They are nested in the test's own namespaces (`private_namespaces`), so the machine never sees
+their interfaces and mounts, and the kernel removes them when the test's processes have exited.
 """
 
 import collections
+import contextlib
+import ctypes
 import os
 import pathlib
-import subprocess
-import sys
 
 from . import broker as brokers
 from .process import Failure, run
@@ -18,7 +18,7 @@ Place = collections.namedtuple("Place", "host port controller_port prefix")  # p
 
 CLIENTS = 254  # the clients and this process, among the numbers of the nodes
 _NAMES = pathlib.Path("/run/netns")
-_ENTERED = "DOHLE_TESTS_IN_NAMESPACES"
+_CLONE_FS, _CLONE_NEWNS, _CLONE_NEWNET = 0x200, 0x20000, 0x40000000
 
 
 class Loopback:
@@ -37,25 +37,43 @@ class Loopback:
             holder.close()
 
 
-def enter(prepare):
-    """The whole run begins again inside of namespaces of its own, of network and mounts; there it returns. prepare() is called before, while
-    there still is a way to package registries. Without the rights for it a Failure says so."""
-    if os.environ.get(_ENTERED):
-        run(["ip", "link", "set", "lo", "up"])
-        _NAMES.mkdir(exist_ok=True)
-        run(["mount", "-t", "tmpfs", "none", _NAMES])
-        return
-    inside = ["unshare", "--net", "--mount"]
-    trial = subprocess.run([*inside, "true"], capture_output=True, text=True, check=False)
-    if trial.returncode != 0:
-        raise Failure(f"network namespaces need root (CAP_SYS_ADMIN and CAP_NET_ADMIN), or the kernel refuses them: {trial.stderr.strip()}")
-    prepare()
-    sys.stdout.flush()
-    os.execvpe(inside[0], [*inside, sys.executable, *sys.argv], {**os.environ, _ENTERED: "1"})
+def check_privileges():
+    """Raises Failure unless this process may create network and mount namespaces."""
+    code, _, error = run(["unshare", "--net", "--mount", "true"], check=False)
+    if code != 0:
+        raise Failure(f"Cannot create network namespaces: {error.strip()}. Run this test as root, with CAP_SYS_ADMIN and CAP_NET_ADMIN.")
+
+
+def _system_call(name, *arguments):
+    if getattr(ctypes.CDLL(None, use_errno=True), name)(*arguments) != 0:
+        raise OSError(ctypes.get_errno(), f"{name}: {os.strerror(ctypes.get_errno())}")
+
+
+@contextlib.contextmanager
+def private_namespaces():
+    """Moves the calling thread into new network and mount namespaces, and moves it back on exit.
+
+    The threads and processes that it starts in the meantime inherit the new namespaces.
+    """
+    directory = os.getcwd()
+    with open("/proc/thread-self/ns/net") as network, open("/proc/thread-self/ns/mnt") as mounts:
+        _system_call("unshare", _CLONE_NEWNET | _CLONE_NEWNS)
+        try:
+            run(["mount", "--make-rprivate", "/"])
+            run(["ip", "link", "set", "lo", "up"])
+            _NAMES.mkdir(exist_ok=True)
+            run(["mount", "-t", "tmpfs", "none", _NAMES])
+            yield
+        finally:
+            # The kernel refuses to change the mount namespace of a thread that shares its working directory with other threads.
+            _system_call("unshare", _CLONE_FS)
+            _system_call("setns", mounts.fileno(), _CLONE_NEWNS)
+            _system_call("setns", network.fileno(), _CLONE_NEWNET)
+            os.chdir(directory)
 
 
 class Namespaces:
-    """A bridge, with a namespace behind it for each node; the run must have entered its own. A cut loses packets silently, as a broken switch
+    """A bridge, with a namespace behind it for each node; the caller must be in private_namespaces(). A cut loses packets silently, as a broken switch
     does: no connection is closed."""
 
     _made = 0

@@ -5,6 +5,7 @@ A package that can't be had is a Failure of the scenarios that need it, never a 
 
 import contextlib
 import fcntl
+import functools
 import hashlib
 import os
 import pathlib
@@ -41,8 +42,8 @@ def _fetch(argv, what, env=None, cwd=None):
 def made_once(name, key, make):
     """CACHE/name-<hash of key>, made by make(directory) the first time."""
     directory = CACHE / f"{name}-{hashlib.sha256(key.encode()).hexdigest()[:12]}"
-    with _locked(name):
-        done = directory / "complete"
+    done = directory / "complete"
+    with _locked(directory.name):
         if not done.exists():
             shutil.rmtree(directory, ignore_errors=True)
             directory.mkdir(parents=True)
@@ -51,6 +52,7 @@ def made_once(name, key, make):
     return directory
 
 
+@functools.cache
 def kafka_jars():
     """The folder with the jars of Apache Kafka, brokers and tools."""
     code, out, err = run([ROOT / "tests/support/kafka_jars.sh", "--dir"], timeout_s=900, check=False,
@@ -70,8 +72,10 @@ def maven_jars(name, coordinates):
         (directory / "pom.xml").write_text(
             '<project><modelVersion>4.0.0</modelVersion><groupId>dohle</groupId>'
             f"<artifactId>{name}</artifactId><version>1</version><dependencies>{dependencies}</dependencies></project>")
+        # Maven runs only briefly, so the optimizing compiler of the JVM costs more time than it saves.
+        environment = {**os.environ, "MAVEN_OPTS": f"-XX:TieredStopAtLevel=1 {os.environ.get('MAVEN_OPTS', '')}"}
         _fetch(["mvn", "-q", "-B", "-f", directory / "pom.xml", "dependency:copy-dependencies",
-                f"-DoutputDirectory={directory}/jars"], ", ".join(coordinates))
+                f"-DoutputDirectory={directory}/jars"], ", ".join(coordinates), env=environment)
 
     return made_once(name, "\n".join(coordinates), make) / "jars"
 
@@ -145,6 +149,16 @@ def c_program(source, libraries):
              *[f"-l{x}" for x in libraries]])
 
     return made_once(f"c-{source.stem}", source.read_text(), make) / "program"
+
+
+def c_library(source):
+    """Compiles a C file into a library for LD_PRELOAD, and returns the path of the library."""
+
+    def make(directory):
+        run(["cc", "-shared", "-fPIC", "-O2", "-o", directory / "library.so", source, "-ldl"])
+
+    key = "".join(file.read_text() for file in [source, *sorted(source.parent.glob("*.h"))])
+    return made_once(f"c-{source.stem}", key, make) / "library.so"
 
 
 def command(name, package):

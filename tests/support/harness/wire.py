@@ -222,7 +222,7 @@ class Protocol:
     """Every request and response, by the name of its API ("Produce")."""
 
     def __init__(self):
-        jar = packages.kafka_jars() / f"kafka-clients-{packages.KAFKA_VERSION}.jar"
+        jar = packages.java_clients(packages.KAFKA_VERSION) / f"kafka-clients-{packages.KAFKA_VERSION}.jar"
         self.requests, self.responses = {}, {}
         with zipfile.ZipFile(jar) as archive:
             for name in archive.namelist():
@@ -265,6 +265,9 @@ class Connection:
 
     def __init__(self, port, timeout_s=15, host="localhost"):
         self._socket = socket.create_connection((host, port), timeout=timeout_s)
+
+    def set_timeout(self, timeout_s):
+        self._socket.settimeout(timeout_s)
 
     def send(self, data):
         self._socket.sendall(struct.pack(">i", len(data)) + data)

@@ -35,10 +35,12 @@ def member(topic, group):
         ["stdbuf", "-oL", "kcat", "-b", common.BOOTSTRAP, "-G", group, "-X", "auto.offset.reset=earliest", "-X", "session.timeout.ms=6000", "-X",
          "heartbeat.interval.ms=200", "-X", "topic.metadata.refresh.interval.ms=1000", "-f", "record %p %o %k %s\n", topic],
         stderr=subprocess.PIPE, text=True, preexec_fn=_die_with_parent)
-    threading.Thread(target=_tell_assignments, args=[process.stderr], daemon=True).start()
+    reporter = threading.Thread(target=_tell_assignments, args=[process.stderr])
+    reporter.start()
     sys.stdin.read()
     process.send_signal(signal.SIGTERM)
     process.wait()
+    reporter.join()  # Python aborts if it shuts down while another thread writes to standard error.
 
 
 def _absent(*_):

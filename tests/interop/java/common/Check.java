@@ -43,9 +43,12 @@ final class Check {
   /** Waits are that many times as long, as in the harness. */
   static final double PATIENCE = Double.parseDouble(System.getenv().getOrDefault("DOHLE_PATIENCE", "1"));
 
-  /** Polls until the condition holds; fails after 30 s. */
+  /** How long a scenario waits for an event. This only detects a hang, so it is generous enough for a busy machine. */
+  static final long TIMEOUT_MS = 90_000;
+
+  /** Polls until the condition holds, and fails after TIMEOUT_MS. */
   static void eventually(String what, Callable<Boolean> condition) throws Exception {
-    eventually(what, 30_000, condition);
+    eventually(what, TIMEOUT_MS, condition);
   }
 
   static void eventually(String what, long timeoutMs, Callable<Boolean> condition) throws Exception {

@@ -82,7 +82,7 @@ final class Context implements AutoCloseable {
     String topic = name("t");
     Map<String, String> map = new HashMap<>();
     for (int i = 0; i < configs.length; i += 2) map.put(configs[i], configs[i + 1]);
-    admin().createTopics(List.of(new NewTopic(topic, partitions, (short) 1).configs(map))).all().get(30, TimeUnit.SECONDS);
+    admin().createTopics(List.of(new NewTopic(topic, partitions, (short) 1).configs(map))).all().get(Check.TIMEOUT_MS, TimeUnit.MILLISECONDS);
     awaitLeaders(topic, partitions);
     return topic;
   }
@@ -96,7 +96,7 @@ final class Context implements AutoCloseable {
     for (int p = 0; p < partitions; p++) all.put(new TopicPartition(topic, p), OffsetSpec.latest());
     Check.eventually("leaders of " + topic, () -> {
       try {
-        admin().listOffsets(all).all().get(30, TimeUnit.SECONDS);
+        admin().listOffsets(all).all().get(Check.TIMEOUT_MS, TimeUnit.MILLISECONDS);
         return true;
       } catch (java.util.concurrent.ExecutionException e) {
         if (e.getCause() instanceof org.apache.kafka.common.errors.UnknownTopicOrPartitionException) return false;
@@ -152,7 +152,7 @@ final class Context implements AutoCloseable {
       for (int i = 0; i < count; i++) {
         futures.add(producer.send(new ProducerRecord<>(topic, partition, null, prefix + "-" + i)));
       }
-      for (var future : futures) result.add(future.get(30, TimeUnit.SECONDS));
+      for (var future : futures) result.add(future.get(Check.TIMEOUT_MS, TimeUnit.MILLISECONDS));
     }
     return result;
   }
@@ -183,24 +183,24 @@ final class Context implements AutoCloseable {
   static List<ConsumerRecord<String, String>> readToEnd(KafkaConsumer<String, String> consumer, Collection<TopicPartition> partitions) {
     Map<TopicPartition, Long> ends = consumer.endOffsets(partitions);
     List<ConsumerRecord<String, String>> records = new ArrayList<>();
-    long end = System.currentTimeMillis() + (long) (30_000 * Check.PATIENCE);
+    long end = System.currentTimeMillis() + (long) (Check.TIMEOUT_MS * Check.PATIENCE);
     while (true) {
       boolean done = true;
       for (TopicPartition partition : partitions) {
         if (consumer.position(partition) < ends.get(partition)) done = false;
       }
       if (done) return records;
-      Check.that(System.currentTimeMillis() < end, "the end offsets " + ends + " are not reached after 30 s, read " + records.size());
+      Check.that(System.currentTimeMillis() < end, "the end offsets " + ends + " were not reached in time, records read: " + records.size());
       consumer.poll(Duration.ofMillis(100)).forEach(records::add);
     }
   }
 
-  /** Polls until count records are there (fails after 30 s), then once more: more than count is a failure too. */
+  /** Polls until count records have arrived, and then once more to check that there are no further records. */
   static List<ConsumerRecord<String, String>> take(KafkaConsumer<String, String> consumer, int count) {
     List<ConsumerRecord<String, String>> records = new ArrayList<>();
-    long end = System.currentTimeMillis() + (long) (30_000 * Check.PATIENCE);
+    long end = System.currentTimeMillis() + (long) (Check.TIMEOUT_MS * Check.PATIENCE);
     while (records.size() < count) {
-      Check.that(System.currentTimeMillis() < end, "only " + records.size() + " of " + count + " records within 30 s: " + valuesOf(records));
+      Check.that(System.currentTimeMillis() < end, "only " + records.size() + " of " + count + " records arrived in time: " + valuesOf(records));
       consumer.poll(Duration.ofMillis(100)).forEach(records::add);
     }
     consumer.poll(Duration.ofMillis(50)).forEach(records::add);

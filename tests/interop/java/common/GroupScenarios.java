@@ -23,9 +23,10 @@ final class GroupScenarios {
   private GroupScenarios() {}
 
   static void register(Interop interop) {
-    for (String assignor : List.of("RangeAssignor", "RoundRobinAssignor", "StickyAssignor", "CooperativeStickyAssignor")) {
-      interop.add("groups/one_two_three_" + assignor, c -> oneTwoThree(c, "partition.assignment.strategy", ASSIGNORS + assignor));
-    }
+    interop.add("groups/one_two_three_RangeAssignor", withAssignor("RangeAssignor"));
+    interop.add("groups/one_two_three_RoundRobinAssignor", withAssignor("RoundRobinAssignor"));
+    interop.add("groups/one_two_three_StickyAssignor", withAssignor("StickyAssignor"));
+    interop.add("groups/one_two_three_CooperativeStickyAssignor", withAssignor("CooperativeStickyAssignor"));
     interop.add("groups/member_killed", c -> memberKilled(c));
     interop.add("groups/more_members_than_partitions", c -> moreMembersThanPartitions(c));
     interop.add("groups/cooperative_keeps_what_stays", GroupScenarios::cooperative);
@@ -35,6 +36,10 @@ final class GroupScenarios {
     interop.add("groups/partitions_added", c -> partitionsAdded(c));
     interop.add("groups/two_groups_are_independent", GroupScenarios::twoGroups);
     interop.add("groups/two_topics_of_different_size", GroupScenarios::twoTopics);
+  }
+
+  private static Interop.Body withAssignor(String assignor) {
+    return context -> oneTwoThree(context, "partition.assignment.strategy", ASSIGNORS + assignor);
   }
 
   private static Member join(Context context, String group, List<String> topics, String... pairs) {

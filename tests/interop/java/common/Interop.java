@@ -5,9 +5,13 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 
 /**
- * Runs every Java scenario in one JVM against one broker: `Interop BOOTSTRAP VERSION [NAME-PART…]`.
- * Results go to standard output, a line each: RESULT TAB ok|FAIL TAB name TAB milliseconds TAB message (newlines as \u0001).
- * A scenario that needs the broker stopped or killed asks with a line CONTROL TAB verb, and the answer comes on standard input.
+ * Runs the named scenarios against one broker: `Interop BOOTSTRAP VERSION NAME...`. test_java.py starts this program.
+ *
+ * <p>Each result is one line on standard output with tab-separated fields: RESULT, ok or FAIL, the name, and a message in
+ * which the character U+0001 replaces newlines. A scenario that needs a restart of the broker prints CONTROL and a verb, and
+ * waits for a line on standard input.
+ *
+ * <p>Register a scenario with a string literal as its name, because test_java.py reads the names from the sources.
  */
 public final class Interop {
   interface Body {
@@ -30,6 +34,7 @@ public final class Interop {
   }
 
   public static void main(String[] args) throws Exception {
+    List<String> names = List.of(args).subList(2, args.length);
     Interop interop = new Interop();
     NotesScenarios.register(interop);
     ProducerScenarios.register(interop);
@@ -43,32 +48,18 @@ public final class Interop {
       ExecutorService pool = Executors.newFixedThreadPool(5);
       List<Future<?>> running = new ArrayList<>();
       for (Scenario scenario : interop.together) {
-        if (wanted(scenario.name, args)) running.add(pool.submit(() -> runOne(shared, scenario)));
+        if (names.contains(scenario.name)) running.add(pool.submit(() -> runOne(shared, scenario)));
       }
       for (Future<?> future : running) future.get();
       pool.shutdown();
       for (Scenario scenario : interop.alone) {
-        if (wanted(scenario.name, args)) runOne(shared, scenario);
+        if (names.contains(scenario.name)) runOne(shared, scenario);
       }
     }
     System.exit(0);
   }
 
-  private static boolean wanted(String name, String[] args) {
-    boolean all = true;
-    boolean found = false;
-    for (int i = 2; i < args.length; i++) {
-      // "-name": not that one.
-      if (args[i].equals("-" + name)) return false;
-      if (args[i].startsWith("-")) continue;
-      all = false;
-      found = found || name.contains(args[i]);
-    }
-    return all || found;
-  }
-
   private static void runOne(Context.Shared shared, Scenario scenario) {
-    long start = System.nanoTime();
     String message = null;
     try (Context context = new Context(shared, scenario.name)) {
       scenario.body.run(context);
@@ -77,10 +68,9 @@ public final class Interop {
     } catch (Throwable thrown) {
       message = told(thrown);
     }
-    long millis = (System.nanoTime() - start) / 1_000_000;
     String result = message == null ? "ok" : "FAIL";
     synchronized (System.out) {
-      System.out.println("RESULT\t" + result + "\t" + scenario.name + "\t" + millis + "\t"
+      System.out.println("RESULT\t" + result + "\t" + scenario.name + "\t"
           + (message == null ? "" : message.replace('\t', ' ').replace('\n', '\u0001')));
       System.out.flush();
     }

@@ -53,10 +53,20 @@ final class NotesScenarios {
     return texts;
   }
 
-  /** The topic is not there before: the broker creates it (auto.create.topics.enable). */
+  /**
+   * Makes the broker create the topic (auto.create.topics.enable), and waits until its leader accepts records.
+   *
+   * <p>Metadata names the leader shortly before it has opened the partition. A producer with several batches in flight could
+   * have its first batch rejected and its second one appended. sendAndGet() has one batch in flight, so it does not wait.
+   */
+  private static void autoCreate(Context context, KafkaProducer<String, String> producer, String topic) throws Exception {
+    context.awaitLeaders(topic, producer.partitionsFor(topic).size());
+  }
+
   private static void sendAndForget(Context context) throws Exception {
     String topic = context.name("basic");
     try (KafkaProducer<String, String> producer = context.producer()) {
+      autoCreate(context, producer, topic);
       for (int i = 0; i < 10; i++) producer.send(new ProducerRecord<>(topic, TEXT + i));
     }
     List<ConsumerRecord<String, String>> records = context.readAll(topic);
@@ -100,6 +110,7 @@ final class NotesScenarios {
     List<String> lines = Collections.synchronizedList(new ArrayList<>());
     List<String> expected = new ArrayList<>();
     try (KafkaProducer<String, String> producer = context.producer()) {
+      autoCreate(context, producer, topic);
       for (int i = 0; i < 3; i++) {
         ProducerRecord<String, String> record = new ProducerRecord<>(topic, TEXT + i);
         producer.send(record, new Printer(record, lines));
@@ -163,7 +174,7 @@ final class NotesScenarios {
       }
     }
     Map<TopicPartition, OffsetAndMetadata> offsets =
-        context.admin().listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get(30, TimeUnit.SECONDS);
+        context.admin().listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get(Check.TIMEOUT_MS, TimeUnit.MILLISECONDS);
     Check.equal(20L, offsets.get(partition).offset(), "committed offset as the admin sees it");
   }
 

@@ -24,15 +24,17 @@ final class ProducerScenarios {
     interop.add("produce/partition_by_key", ProducerScenarios::partitionByKey);
     interop.add("produce/explicit_partition", ProducerScenarios::explicitPartition);
     interop.add("produce/round_robin", ProducerScenarios::roundRobin);
-    for (String codec : List.of("none", "gzip", "snappy", "lz4", "zstd")) {
-      interop.add("produce/codec_" + codec, context -> codec(context, codec));
-    }
-    for (String codec : List.of("gzip", "uncompressed", "zstd")) {
-      interop.add("produce/topic_recompresses_to_" + codec, context -> topicCodec(context, codec));
-    }
-    for (String acks : List.of("0", "1", "all")) {
-      interop.add("produce/acks_" + acks, context -> acks(context, acks));
-    }
+    interop.add("produce/codec_none", context -> codec(context, "none"));
+    interop.add("produce/codec_gzip", context -> codec(context, "gzip"));
+    interop.add("produce/codec_snappy", context -> codec(context, "snappy"));
+    interop.add("produce/codec_lz4", context -> codec(context, "lz4"));
+    interop.add("produce/codec_zstd", context -> codec(context, "zstd"));
+    interop.add("produce/topic_recompresses_to_gzip", context -> topicCodec(context, "gzip"));
+    interop.add("produce/topic_recompresses_to_uncompressed", context -> topicCodec(context, "uncompressed"));
+    interop.add("produce/topic_recompresses_to_zstd", context -> topicCodec(context, "zstd"));
+    interop.add("produce/acks_0", context -> acks(context, "0"));
+    interop.add("produce/acks_1", context -> acks(context, "1"));
+    interop.add("produce/acks_all", context -> acks(context, "all"));
     interop.add("produce/idempotent", ProducerScenarios::idempotent);
     interop.add("produce/headers_keys_nulls_timestamps", ProducerScenarios::headersAndTimestamps);
     interop.add("produce/log_append_time", ProducerScenarios::logAppendTime);

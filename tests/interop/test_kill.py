@@ -1,4 +1,7 @@
-"""kill -9 under load: what was acknowledged is there, once, in order; committed offsets don't go back."""
+"""Kills a broker repeatedly under load.
+
+Every acknowledged record must be in the log once and in order, and committed offsets must never move backwards.
+"""
 
 import random
 import time
@@ -7,8 +10,7 @@ from harness import packages
 from harness.process import Child
 from harness.process import run as run_process
 from harness.scenario import check, equal, eventually
-
-from . import clients, java
+from interop import drivers, jvm
 
 PARTITIONS = 3
 KILLS = 5
@@ -18,9 +20,9 @@ def _parsed(lines, word):
     return [line.split()[1:] for line in lines if line.startswith(word + " ")]
 
 
-def _committed(session, environment, topic, group):
+def _committed(environment, topic, group):
     """{partition: offset} as another client sees it."""
-    argv = [*clients._python("offsets")(), topic, group, "each"]
+    argv = [*drivers.python_command("offsets"), topic, group, "each"]
     out = run_process(argv, env=environment)[1]
     return {int(p): int(o) for p, o in (line.split() for line in out.splitlines())}
 
@@ -41,16 +43,14 @@ def _read_all(broker, topic):
     return records
 
 
-def kill_in_a_loop(session):
-    chance = random.Random(session.seed)
-    broker = session.new_broker("killed")
+def test_under_load(testbed):
+    chance = random.Random(testbed.seed)
+    broker = testbed.new_broker("killed")
     broker.start()
-    with clients.Work(session, clients.LIBRDKAFKA) as work:
-        work.environment["BOOTSTRAP"] = broker.bootstrap
+    with drivers.Work(broker, drivers.LIBRDKAFKA) as work:
         topic, group = "numbers", "readers"
         work.drive("create", topic, str(PARTITIONS))
-        load = Child(["java", *java.QUIET, "-cp", java.classes(packages.KAFKA_VERSION, "v4"), "Load", broker.bootstrap, topic,
-                      str(PARTITIONS), group], session.directory / "load.log")
+        load = Child([*jvm.command("Load"), broker.bootstrap, topic, str(PARTITIONS), group], testbed.directory / "load.log")
         try:
             floor = {}
             for kill in range(KILLS):
@@ -63,7 +63,7 @@ def kill_in_a_loop(session):
                 # The pipe may hold lines that were printed before the kill: all of them bind the broker.
                 broker.start()
                 floor = {p: max(o, floor.get(p, 0)) for p, o in _promised(list(load.lines)).items()}
-                now = eventually(lambda: _committed(session, work.environment, topic, group), "committed offsets after the kill", 30)
+                now = eventually(lambda: _committed(work.environment, topic, group), "committed offsets after the kill", 30)
                 for p, o in floor.items():
                     check(now.get(p, -1) >= o, f"kill {kill + 1}: partition {p} was committed at {o}, now it is {now.get(p)}")
             load.process.stdin.close()
@@ -88,8 +88,4 @@ def kill_in_a_loop(session):
     everything = {n for found in records.values() for _, n in found}
     sent = {n for _, _, n in acked} | refused
     check(everything <= sent, f"records that nobody sent: {sorted(everything - sent)[:10]}")
-    print(f"      {len(acked)} acknowledged, {len(refused)} refused, {KILLS} kills", flush=True)
-
-
-def run(session):
-    session.run("kill/under_load", lambda: kill_in_a_loop(session))
+    print(f"{len(acked)} acknowledged, {len(refused)} refused, {KILLS} kills", flush=True)

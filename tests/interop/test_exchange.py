@@ -1,20 +1,19 @@
-"""A log directory changes hands between Apache Kafka and the broker: everything is there for the next owner, who goes on."""
+"""Hands a log directory from Apache Kafka to Dohle and back. Each new owner must find all data and continue with it."""
 
-from harness import packages
+import pytest
+
 from harness.process import run as run_process
 from harness.scenario import check, contains, equal, eventually
-
-from . import clients, tools
+from interop import drivers, tools
 
 
 class History:
     """What was done to the directory so far, and the checks that all of it is there."""
 
-    def __init__(self, session, first, name):
-        self.session = session
-        self.work = clients.Work(session, clients.LIBRDKAFKA)
+    def __init__(self, first, name):
+        self.work = drivers.Work(first, drivers.LIBRDKAFKA)
         self.broker = first
-        self.tools = tools.Tools(session, first)
+        self.tools = tools.Tools(first)
         self.topic = "exchange." + name
         self.end = 0
         self.placed = []
@@ -37,13 +36,13 @@ class History:
     def go_on(self):
         """This owner's part: records with every codec, offsets of two groups, a topic of its own."""
         self.owners += 1
-        for codec in clients.ALL_CODECS:
+        for codec in drivers.ALL_CODECS:
             self.placed += self.work.produce(self.topic, codec, self.end, self.end + 50)
             self.end += 50
         member = self.work.member(self.topic, "reader")
-        clients.await_records(member, 250)
+        drivers.await_records(member, 250)
         self.work.leave(member)
-        equal(sorted(clients.value(i) for i in range(self.end - 250, self.end)), sorted(r[3] for r in clients.records(member.lines)),
+        equal(sorted(drivers.value(i) for i in range(self.end - 250, self.end)), sorted(r[3] for r in drivers.records(member.lines)),
               f"what the group had not read, owner {self.owners}")
         mine = f"{self.topic}.owner{self.owners}"
         self.tools.ask(tools.TOPIC, "--create", "--topic", mine)
@@ -62,20 +61,33 @@ class History:
         for owner in range(1, self.owners + 1):
             equal([f"k:{owner}"], self.tools.consume(f"{self.topic}.owner{owner}", 1, "--from-beginning"), f"topic of owner {owner}")
         member = self.work.member(self.topic, self.work.name("checker"))
-        got = clients.await_records(member, self.end)
+        got = drivers.await_records(member, self.end)
         self.work.leave(member)
-        expected = sorted((p, o, clients.key(i), clients.value(i)) for i, (p, o, _) in enumerate(self.placed))
+        expected = sorted((p, o, drivers.key(i), drivers.value(i)) for i, (p, o, _) in enumerate(self.placed))
         equal(expected, sorted(got), "every record at its place")
         rows = tools.rows(self.tools.ask(tools.GROUP, "--describe", "--group", "reader", "--timeout", 60000), "PARTITION")
         equal(self.tools.offsets(self.topic), [int(r["CURRENT-OFFSET"]) for r in rows], "committed offsets")
 
 
-def _pass_around(session, first, second, name, kill):
-    """first writes, second goes on, first takes it back."""
-    one = session.new_broker(f"exchange-{name}", kind=first)
-    two = session.new_broker(f"exchange-{name}-second", kind=second)
+@pytest.mark.parametrize("ending", ["stopped", "killed"])
+def test_apache_then_dohle(testbed, ending):
+    _pass_around(testbed, "apache", testbed.kind, ending)
+
+
+@pytest.mark.parametrize("ending", ["stopped", "killed"])
+def test_dohle_then_apache(testbed, ending):
+    if testbed.kind == "apache":
+        pytest.skip("with --broker apache, this test is the same as test_apache_then_dohle")
+    _pass_around(testbed, testbed.kind, "apache", ending)
+
+
+def _pass_around(testbed, first, second, ending):
+    """A broker of the first kind writes the directory, one of the second kind continues, and the first takes it back."""
+    name, kill = f"{first}_then_{second}_{ending}", ending == "killed"
+    one = testbed.new_broker(f"exchange-{name}", kind=first)
+    two = testbed.new_broker(f"exchange-{name}-second", kind=second)
     one.start()
-    history = History(session, one, name)
+    history = History(one, name)
     try:
         with history.work:
             history.bind(one)
@@ -97,21 +109,19 @@ def _pass_around(session, first, second, name, kill):
             history.tools.call(tools.DUMP, "--index-sanity-check", "--files", log.with_suffix(".index"))
     finally:
         history.tools.close()
-        for broker in (one, two):
-            if broker.alive():
-                broker.kill()
 
 
-def _transaction_left_open(session):
-    """Nobody here ends what Apache's coordinator had begun: its own tool finds it, and readers of what is committed go on."""
-    one, two = session.new_broker("exchange-open", kind="apache"), session.new_broker("exchange-open-second")
+def test_transaction_left_open(testbed):
+    """Dohle does not end a transaction that Apache Kafka left open. Apache's tool finds and aborts it, which unblocks consumers."""
+    if testbed.kind == "apache":
+        pytest.skip("Apache Kafka's transaction coordinator ends the transaction itself")
+    one, two = testbed.new_broker("exchange-open", kind="apache"), testbed.new_broker("exchange-open-second")
     one.start()
-    apache = tools.Tools(session, one)
+    apache = tools.Tools(one)
     try:
         topic = apache.topic("open")
         apache.produce(topic, ["k:before"])
-        client = clients.CLIENTS / "python"
-        run_process([packages.python_venv(client / "requirements.txt"), client / "open_transaction.py", one.bootstrap, topic, 3])
+        run_process([*drivers.python_command("open_transaction"), one.bootstrap, topic, 3])
         apache.produce(topic, ["k:behind"])
         one.stop()
         apache.broker = two.take_over(one)
@@ -125,16 +135,3 @@ def _transaction_left_open(session):
         check(topic not in apache.ask(tools.TRANSACTIONS, "find-hanging", "--topic", topic, "--max-transaction-timeout", 0), "it is still open")
     finally:
         apache.close()
-        for broker in (one, two):
-            if broker.alive():
-                broker.kill()
-
-
-def run(session):
-    if session.kind != "apache":
-        session.run("exchange/transaction_left_open", lambda: _transaction_left_open(session))
-    orders = [("apache", session.kind)] if session.kind == "apache" else [("apache", session.kind), (session.kind, "apache")]
-    for first, second in orders:
-        for kill in (False, True):
-            name = f"{first}_then_{second}_{'killed' if kill else 'stopped'}"
-            session.run(f"exchange/{name}", lambda f=first, s=second, n=name, k=kill: _pass_around(session, f, s, n, k))

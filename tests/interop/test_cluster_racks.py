@@ -1,31 +1,29 @@
-"""Nodes in racks: replicas are spread over them, consumers read in their own (KIP-392)."""
+"""Checks that replicas are spread over racks, and that consumers fetch from a replica in their rack (KIP-392)."""
 
 from harness.cluster import BOTH, BROKER
 from harness.scenario import check, equal, eventually
+from interop.ground import Ground
 
-from .cluster_ground import Ground
-
-NAME = "racks"
 RACKS = {1: "a", 2: "a", 3: "b"}
 
 
-def ground(session, name):
-    nodes = {i: (session.nodes[i - 1], BOTH if i == 1 else BROKER) for i in RACKS}
-    ground = Ground(session, name, nodes, **{"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"})
+def new_ground(testbed):
+    nodes = {i: (testbed.nodes[i - 1], BOTH if i == 1 else BROKER) for i in RACKS}
+    ground = Ground(testbed, "racks", nodes, **{"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"})
     for i, rack in RACKS.items():
         ground.nodes[i].overrides["broker.rack"] = rack
     return ground
 
 
-def placement(ground):
-    """Two racks, two replicas: each partition has one in either."""
+def test_placement(ground):
+    """With two racks and two replicas, each partition has one replica in each rack."""
     topic = ground.topic("placed", 12, 2)
     equal({("a", "b")}, {tuple(sorted(RACKS[i] for i in p.replicas)) for p in ground.state.partitions(topic).values()}, "racks of the replicas")
     equal({broker["nodeId"]: broker["rack"] for broker in ground.state.metadata([])["brokers"]}, RACKS, "racks that clients hear of")
 
 
-def closest_replica(ground):
-    """The leader sends a consumer of another rack to the follower there, which serves what is below the high watermark."""
+def test_closest_replica(ground):
+    """The leader redirects a consumer to the follower in its rack, which serves the records below the high watermark."""
     topic = "closest"
     ground.state.create_topic(topic, 0, assignment={0: [1, 3]})
     ground.cluster.await_whole(topic)
@@ -43,7 +41,3 @@ def closest_replica(ground):
 
 def _high_watermark_with_records(answer):
     return answer["highWatermark"] if answer["errorCode"] == 0 and answer["records"] else None
-
-
-SHARED = [placement, closest_replica]
-ALONE = []

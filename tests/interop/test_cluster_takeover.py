@@ -1,12 +1,10 @@
-"""Three nodes of Apache Kafka with data become ours one by one, on the same directories, under load, and Apache's again."""
+"""Replaces three Apache Kafka nodes with Dohle, one at a time, under load and on the same directories, and then reverts."""
 
 from harness.cluster import BOTH
 from harness.scenario import equal, eventually
+from interop import tools
+from interop.ground import Ground
 
-from . import tools
-from .cluster_ground import Ground
-
-NAME = "takeover"
 THEIRS = "apache"
 
 
@@ -37,12 +35,12 @@ def _replace(ground, kind, kill):
         ground.progress(f"with node {node.node_id} as {kind}", 90)
 
 
-def _take_over(session, name, kill):
-    with Ground(session, name, {i: (THEIRS, BOTH) for i in (1, 2, 3)}) as ground:
+def _take_over(testbed, name, kill):
+    with Ground(testbed, name, {i: (THEIRS, BOTH) for i in (1, 2, 3)}) as ground:
         old = _fill(ground)
         topic = ground.topic("live", 3)
         ground.load(topic)
-        _replace(ground, session.kind, kill)
+        _replace(ground, testbed.kind, kill)
         _check_old(ground, old)
         ground.topic("made.under.ours", 3)
         _replace(ground, THEIRS, kill)
@@ -52,13 +50,9 @@ def _take_over(session, name, kill):
         ground.check_metadata_logs()
 
 
-def one_by_one_and_back(session):
-    _take_over(session, "takeover-stopped", False)
+def test_one_by_one_and_back(testbed):
+    _take_over(testbed, "takeover-stopped", False)
 
 
-def one_by_one_and_back_killed(session):
-    _take_over(session, "takeover-killed", True)
-
-
-SHARED = []
-ALONE = [one_by_one_and_back, one_by_one_and_back_killed]
+def test_one_by_one_and_back_killed(testbed):
+    _take_over(testbed, "takeover-killed", True)

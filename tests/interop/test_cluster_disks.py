@@ -1,31 +1,29 @@
-"""Nodes with two log directories, under load. One fails: what lay there is led elsewhere, everything else goes on where it is. Replicas move from one to the other."""
+"""Tests nodes with two log directories under load: one directory fails, or replicas move between the directories."""
 
 import json
 import re
 
 from harness.cluster import BOTH
 from harness.scenario import check, equal, eventually
+from interop import tools
+from interop.disk import Disk
+from interop.ground import Ground
 
-from . import tools
-from .cluster_ground import Ground
-from .storage_faults import Disk
-
-NAME = "disks"
 PARTITIONS = 6
 NEWEST = 30  # metadata.version 4.3-IV0
 
 
-def _three_nodes(session):
-    ground = Ground(session, "disks", {i: (session.nodes[i - 1], BOTH) for i in (1, 2, 3)})
+def _three_nodes(testbed):
+    ground = Ground(testbed, "disks", {i: (testbed.nodes[i - 1], BOTH) for i in (1, 2, 3)})
     for node in ground.nodes.values():
         node.overrides["log.dirs"] = f"{node.data},{node.directory / 'data2'}"
     return ground
 
 
-def _ground(session, victim):
+def _ground(testbed, victim):
     """Of three nodes, and the disks of one of them."""
-    ground = _three_nodes(session)
-    return ground, Disk(session, ground.nodes[victim])
+    ground = _three_nodes(testbed)
+    return ground, Disk(ground.nodes[victim])
 
 
 def _lying_in(directory, topic):
@@ -51,8 +49,8 @@ def _lose_one(ground, victim, disk, topic):
     ground.progress("after the repair", 90)
 
 
-def one_of_two_fails(session):
-    ground, disk = _ground(session, 2)
+def test_one_of_two_fails(testbed):
+    ground, disk = _ground(testbed, 2)
     with ground:
         topic = ground.topic("spread", PARTITIONS)
         ground.load(topic, PARTITIONS)
@@ -64,9 +62,9 @@ def _metadata_version(ground):
     return re.search(r"Feature: metadata.version.*FinalizedVersionLevel: (\S+)", ground.tools.ask(tools.FEATURES, "describe")).group(1)
 
 
-def one_fails_after_an_upgrade(session):
-    """The cluster begins at a metadata.version that knows of no directories, and is raised under load, no node restarted. (3.7-IV2 is the first.)"""
-    ground, disk = _ground(session, 3)
+def test_one_fails_after_an_upgrade(testbed):
+    """The cluster starts at a metadata.version without directory assignments (before 3.7-IV2) and is upgraded without a restart."""
+    ground, disk = _ground(testbed, 3)
     ground.cluster.release = "3.6"
     with ground:
         topic = ground.topic("older", PARTITIONS)
@@ -96,9 +94,9 @@ def _reassign(ground, plan, *words):
     return ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, *words)
 
 
-def replicas_change_directories(session):
-    """Apache's tool moves all replicas of a topic; those of another one are called back while a throttle holds them."""
-    with _three_nodes(session) as ground:
+def test_replicas_change_directories(testbed):
+    """Apache's tool moves all replicas of one topic, and cancels the throttled moves of another topic."""
+    with _three_nodes(testbed) as ground:
         slow = ground.topic("slow", 1)
         ground.tools.call(tools.PRODUCER_PERFORMANCE, "--topic", slow, "--num-records", 5000, "--record-size", 1000, "--throughput", -1,
                           "--command-property", f"bootstrap.servers={ground.cluster.bootstrap}", "acks=all")
@@ -119,7 +117,3 @@ def replicas_change_directories(session):
         ground.progress("in the other directories", 90)
         ground.cluster.restart(ground.nodes[2])
         equal([], ground.settle(topic, PARTITIONS), "refused records")
-
-
-SHARED = []
-ALONE = [one_of_two_fails, one_fails_after_an_upgrade, replicas_change_directories]

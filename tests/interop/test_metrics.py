@@ -1,6 +1,5 @@
-"""/metrics, /healthz and /readyz of the broker after known work; Dohle only (Apache has JMX in their place)."""
+"""Checks /metrics, /healthz and /readyz of a broker after a known workload."""
 
-import http.client
 import pathlib
 import re
 import signal
@@ -8,70 +7,25 @@ import subprocess
 import threading
 import time
 
+import pytest
+
 from harness import packages
 from harness.broker import answers
 from harness.process import Failure
 from harness.process import run as run_program
 from harness.scenario import check, contains, equal, eventually
-
-SAMPLE = re.compile(r"^([a-z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? (NaN|[+-]?Inf|[-+0-9.e]+)$")
-LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\]|\\.)*)"(?:,|$)')
+from interop.admin_endpoint import Admin, Scrape
 
 
-class Admin:
-    """The HTTP side of a broker that was started with metrics.port=0."""
-
-    def __init__(self, broker):
-        self.broker = broker
-        # Said once everything is served: a little after the first answer on the Kafka port.
-        self.port = int(eventually(self._said_port, "the log doesn't say where metrics are"))
-
-    def _said_port(self):
-        """In the broker's present life, which begins with what it listens on."""
-        life = self.broker.log_path.read_text().rpartition("listening on")[2]
-        found = re.findall(r"metrics and health on http://localhost:(\d+)/metrics", life)
-        return found[-1] if found else None
-
-    def ask(self, path, method="GET"):
-        """(status, headers, body)"""
-        connection = http.client.HTTPConnection("localhost", self.port, timeout=20)
-        try:
-            connection.request(method, path)
-            response = connection.getresponse()
-            return response.status, response.headers, response.read().decode()
-        finally:
-            connection.close()
-
-    def scrape(self):
-        status, headers, text = self.ask("/metrics")
-        equal(200, status, "status of /metrics")
-        equal("text/plain; version=0.0.4; charset=utf-8", headers["Content-Type"], "content type")
-        return Scrape(text)
+@pytest.fixture(scope="module", autouse=True)
+def only_for_dohle(broker_kind):
+    if broker_kind != "dohle":
+        pytest.skip("Apache Kafka publishes its metrics through JMX")
 
 
-class Scrape:
-    """The samples of one scrape; parsing is strict."""
-
-    def __init__(self, text):
-        self.text = text
-        self.samples = {}
-        self.families = {}
-        for line in text.splitlines():
-            if line.startswith("# TYPE "):
-                _, _, name, kind = line.split(" ")
-                check(name not in self.families, f"two families {name}")
-                self.families[name] = kind
-            elif not line.startswith("# HELP "):
-                match = SAMPLE.match(line)
-                check(match, f"no sample: {line!r}")
-                labels = match.group(2) or ""
-                check("".join(m.group(0) for m in LABEL.finditer(labels)) == labels, f"labels of {line!r}")
-                key = (match.group(1), frozenset(LABEL.findall(labels)))
-                check(key not in self.samples, f"twice: {line!r}")
-                self.samples[key] = float(match.group(3))
-
-    def get(self, name, **labels):
-        return self.samples.get((name, frozenset(labels.items())))
+@pytest.fixture
+def admin(broker):
+    return Admin(broker)
 
 
 def kcat(broker, *args, stdin=None):
@@ -83,7 +37,7 @@ def produce(broker, topic, count, *args):
     kcat(broker, "-P", "-t", topic, "-X", "batch.num.messages=1", "-X", "acks=all", *args, stdin="".join(f"value {i}\n" for i in range(count)))
 
 
-def traffic(broker, admin):
+def test_traffic(broker, admin):
     topic = "metrics.traffic"
     produce(broker, topic, 12)
     read = kcat(broker, "-C", "-t", topic, "-o", "beginning", "-e", "-q")
@@ -117,7 +71,7 @@ def traffic(broker, admin):
     check(created >= 2 and closed <= created, f"{created} connections made, {closed} closed")
 
 
-def refusals(broker, admin):
+def test_refusals(broker, admin):
     topic = "metrics.refusals"
     produce(broker, topic, 1)
     try:
@@ -131,7 +85,7 @@ def refusals(broker, admin):
     check(scrape.get("kafka_network_requestmetrics_errors_total", request="Produce", error="MESSAGE_TOO_LARGE") >= 1, "errors")
 
 
-def lag(broker, admin):
+def test_lag(broker, admin):
     topic, group = "metrics.lag", "metrics.group"
     produce(broker, topic, 10)
     labels = {"consumergroup": group, "topic": topic, "partition": "0"}
@@ -171,7 +125,7 @@ def _empty(admin, group):
     return scrape if scrape.get("kafka_consumergroup_members", consumergroup=group) == 0 else None
 
 
-def health(broker, admin):
+def test_health(admin):
     for path in ("/healthz", "/readyz", "/readyz?verbose"):
         equal(200, admin.ask(path)[0], path)
     status, headers, body = admin.ask("/metrics", "HEAD")
@@ -181,9 +135,9 @@ def health(broker, admin):
     equal(405, admin.ask("/metrics", "POST")[0], "POST")
 
 
-def not_ready_while_stopping(session):
+def test_not_ready_while_stopping(testbed):
     # A stop takes some 20 ms: on a busy machine nobody may come to ask in them. Then another broker tells.
-    check(any(_last_answer(session.new_broker(f"metrics-stop-{i}")) == 503 for i in range(5)), "none says before its end that it isn't ready")
+    check(any(_last_answer(testbed.new_broker(f"metrics-stop-{i}")) == 503 for i in range(5)), "none says before its end that it isn't ready")
 
 
 def _last_answer(broker):
@@ -206,8 +160,8 @@ def _last_answer(broker):
             broker.kill()
 
 
-def port_taken(session, admin):
-    other = session.new_broker("metrics-taken", **{"metrics.port": str(admin.port)})
+def test_port_taken(testbed, admin):
+    other = testbed.new_broker("metrics-taken", **{"metrics.port": str(admin.port)})
     try:
         other.start(timeout_s=20)
     except Failure as failure:
@@ -217,7 +171,8 @@ def port_taken(session, admin):
     raise Failure("two brokers with one metrics.port")
 
 
-def format_is_valid(broker, admin):
+def test_format_is_valid(broker, admin):
+    produce(broker, "metrics.format", 1)  # Some metric families only exist once there is a topic.
     text = admin.scrape().text
     python = packages.python_venv(pathlib.Path(__file__).parent / "metrics-requirements.txt")
     code = "import sys; from prometheus_client.parser import text_string_to_metric_families as parse; print(len(list(parse(sys.stdin.read()))))"
@@ -225,9 +180,9 @@ def format_is_valid(broker, admin):
     check(families >= 90, f"{families} families")
 
 
-def many_partitions(session):
-    """A scrape of 10,000 partitions; prints how long it took."""
-    broker = session.new_broker("metrics-many")
+def test_many_partitions(testbed):
+    """Scrapes of 10,000 partitions must not block Kafka requests. The test prints how long they took."""
+    broker = testbed.new_broker("metrics-many")
     broker.start()
     try:
         load = [str(packages.ROOT / "build/bin/dohle-load"), "create", "--port", str(broker.port), "--partitions", "1000"]
@@ -250,9 +205,9 @@ def many_partitions(session):
         inside = [float(re.search(r"^dohle_scrape_duration_seconds (\S+)$", t, re.M).group(1)) for t in texts]
         scrape = Scrape(texts[-1])
         equal(10000, scrape.get("kafka_server_replicamanager_leadercount"), "partitions led")
-        print(f"      scrape of 10,000 partitions: {min(inside) * 1000:.0f} to {max(inside) * 1000:.0f} ms, {min(took) * 1000:.0f} with transfer, "
+        print(f"scrape of 10,000 partitions: {min(inside) * 1000:.0f} to {max(inside) * 1000:.0f} ms, {min(took) * 1000:.0f} with transfer, "
               f"{len(texts[-1]) / 1e6:.1f} MB", flush=True)
-        print(f"      meanwhile {len(pauses)} requests were answered, the slowest in {max(pauses) * 1000:.1f} ms, the median in "
+        print(f"meanwhile {len(pauses)} requests were answered, the slowest in {max(pauses) * 1000:.1f} ms, the median in "
               f"{sorted(pauses)[len(pauses) // 2] * 1000:.1f} ms", flush=True)
         # If requests stood behind scrapes, one or two would be answered for each of them.
         check(len(pauses) > 5 * len(took), f"{len(pauses)} requests were answered during {len(took)} scrapes")
@@ -266,28 +221,3 @@ def _longest_pause(port, over, pauses):
         began = time.monotonic()
         answered = answers(port)
         pauses.append(time.monotonic() - began if answered else float("inf"))
-
-
-def _run_all(session):
-    broker = session.new_broker("metrics")
-    broker.start()
-    try:
-        admin = Admin(broker)
-        session.run("metrics/traffic", lambda: traffic(broker, admin))
-        session.run("metrics/refusals", lambda: refusals(broker, admin))
-        session.run("metrics/lag", lambda: lag(broker, admin))
-        session.run("metrics/health", lambda: health(broker, admin))
-        session.run("metrics/format", lambda: format_is_valid(broker, admin))
-        session.run("metrics/port_taken", lambda: port_taken(session, admin))
-    finally:
-        broker.kill()
-    session.run("metrics/stop", lambda: not_ready_while_stopping(session))
-    session.run("metrics/many_partitions", lambda: many_partitions(session))
-
-
-NAMES = ("traffic", "refusals", "lag", "health", "format", "port_taken", "stop", "many_partitions")
-
-
-def run(session):
-    if session.kind == "dohle" and any(session.wanted("metrics/" + name) for name in NAMES):
-        _run_all(session)

@@ -1,14 +1,15 @@
-"""What chaos does to the nodes of a cluster in network namespaces. Each fault has begin() and end(), hurts one node, and says what it is."""
+"""The faults that the chaos tests inject. Each fault affects one node, and has the methods begin() and end()."""
 
 import contextlib
 import pathlib
 import shutil
 
+from harness import packages
 from harness.cluster import APACHE, DOHLE
 from harness.network import CLIENTS
 from harness.process import run as run_process
 
-FAULTS = pathlib.Path(__file__).parents[1] / "faults"
+FAULTS = pathlib.Path(__file__).parents[1] / "interop/faults"
 DISK = "64m"
 HOUR_MS = 3_600_000
 
@@ -41,10 +42,8 @@ class SmallDisk:
 class Clock:
     """A node's wall clock, which can jump."""
 
-    def __init__(self, session, node):
-        library = session.directory / "jumping_clock.so"
-        if not library.exists():
-            run_process(["gcc", "-shared", "-fPIC", "-O2", "-o", library, FAULTS / "jumping_clock.c"])
+    def __init__(self, node):
+        library = packages.c_library(FAULTS / "jumping_clock.c")
         self._control = node.directory / "clock"
         node.environment.update({"LD_PRELOAD": str(library), "JUMPING_CLOCK": str(self._control)})
 

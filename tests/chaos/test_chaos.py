@@ -1,57 +1,49 @@
-"""Chaos: real nodes, each in a network namespace of its own, killed, stopped, cut off, deaf, with full disks and wrong clocks, while librdkafka
-and Java, idempotent and plain, with groups, go on. Afterwards nothing acknowledged is lost, nothing idempotent is there twice, order stayed,
-consumers left nothing out, all replicas and all metadata logs hold the same bytes.
+"""Injects faults into real nodes while idempotent and plain librdkafka and Java clients produce and consume.
 
-`tests/interop/run --broker dohle --only chaos/ [--seed N] [--seconds N] [--nodes dohle,apache,dohle]`, as root.
+Each node has its own network namespace. Afterwards, no acknowledged record may be lost, no record of an idempotent
+producer may appear twice, the order must be preserved, and consumers must have skipped nothing. All replicas and all
+metadata logs must contain the same bytes.
 """
 
 import itertools
 import random
 import time
 
-from harness import packages
+import pytest
+
+from chaos import faults
 from harness.cluster import APACHE, BOTH, BROKER, DOHLE
 from harness.history import longest_gap_ms
 from harness.network import Namespaces
 from harness.scenario import check, equal, eventually
-
-from . import chaos_faults as faults
-from . import clients, java
-from .cluster_ground import RF, Ground
+from interop.ground import RF, Ground
 
 LEAST_REST_S, MOST_REST_S = 0.3, 3
-
-
-def prepare():
-    """What needs a way to package registries."""
-    packages.kafka_jars()
-    java.classes(packages.KAFKA_VERSION, "v4")
-    packages.python_venv(clients.CLIENTS / "python/requirements.txt")
 
 
 class ChaosGround(Ground):
     """A cluster in namespaces, the nodes' data on small disks, their clocks in our hands."""
 
-    def __init__(self, session, name, nodes, **overrides):
-        super().__init__(session, name, nodes, network=Namespaces(), **overrides)
-        self.clocks = {i: faults.Clock(session, node) for i, node in self.nodes.items()}
+    def __init__(self, testbed, name, nodes, **overrides):
+        super().__init__(testbed, name, nodes, network=Namespaces(), **overrides)
+        self.clocks = {i: faults.Clock(node) for i, node in self.nodes.items()}
         self.disks = {i: faults.SmallDisk(node) for i, node in self.nodes.items()}
-        self.seed = session.seed
-        self.chance = random.Random(f"{session.seed} {name}")
+        self.seed = testbed.seed
+        self.chance = random.Random(f"{testbed.seed} {name}")
         self._started = time.monotonic()
         self._told = []
 
     def __exit__(self, *failure):
         failed = bool(failure and failure[0])
         if failed:
-            print("\n".join(f"      {line}" for line in self._told), flush=True)
+            print("\n".join(self._told))
         super().__exit__()
         for disk in self.disks.values():
             disk.close(keep=failed)
 
     def load(self, topic, partitions=3):
         for idempotent in (True, False):
-            for client in self.session.streams:
+            for client in self.testbed.streams:
                 self.stream(client, topic, partitions, idempotent=idempotent, hasty=True)
         self.progress("at first", 90)
 
@@ -84,10 +76,24 @@ def _nodes(kinds, count):
     return {i + 1: (kind, BOTH) for i, kind in zip(range(count), itertools.cycle(kinds))}
 
 
-def _hurt(session, fault, of_controller, goes_on=True):
-    """One of three nodes for some seconds: the active controller, or one that is not."""
+@pytest.mark.parametrize("fault, of_controller, goes_on", [
+    pytest.param(faults.CutFromNodes, False, True, id="cut_from_nodes"),
+    pytest.param(faults.CutFromNodes, True, True, id="cut_from_nodes_controller"),
+    pytest.param(faults.CutFromAll, False, True, id="cut_from_all"),
+    pytest.param(faults.Deaf, False, True, id="deaf"),
+    pytest.param(faults.Deaf, True, True, id="deaf_controller"),
+    pytest.param(faults.Mute, False, True, id="mute"),
+    pytest.param(faults.Mute, True, True, id="mute_controller"),
+    pytest.param(faults.CutFromOne, False, True, id="cut_from_one"),
+    pytest.param(faults.Lossy, False, True, id="lossy"),
+    pytest.param(faults.FullDisk, False, False, id="full_disk"),
+    pytest.param(faults.FullDisk, True, True, id="full_disk_controller"),
+    pytest.param(faults.WrongClock, True, True, id="wrong_clock"),
+])
+def test_single_fault(testbed, fault, of_controller, goes_on):
+    """Injects one fault into the active controller or another node. With `goes_on`, clients must make progress during the fault."""
     name = f"chaos-{fault.__name__}-{'controller' if of_controller else 'broker'}"
-    with ChaosGround(session, name, _nodes(session.nodes, 3)) as ground:
+    with ChaosGround(testbed, name, _nodes(testbed.nodes, 3)) as ground:
         topic = ground.topic("hurt", 3)
         ground.load(topic)
         controller = ground.state.active_controller()
@@ -103,11 +109,10 @@ def _hurt(session, fault, of_controller, goes_on=True):
         ground.settle(topic, 3)
 
 
-def full_disk_hands_over(session):
-    """Who leads and has no room leaves the lead to a replica in sync; producers go on; it is in sync again as soon as there is room, in the same
-    process."""
+def test_full_disk_hands_over(testbed):
+    """A leader with a full disk hands over to an in-sync replica, and catches up without a restart once there is space."""
     # Of the partitions that it follows its leaders don't wait for that long either.
-    with ChaosGround(session, "chaos-hands-over", _nodes([DOHLE], 3), **{"replica.lag.time.max.ms": "600000"}) as ground:
+    with ChaosGround(testbed, "chaos-hands-over", _nodes([DOHLE], 3), **{"replica.lag.time.max.ms": "600000"}) as ground:
         topic = ground.topic("full", 3)
         ground.load(topic)
         controller = ground.state.active_controller()
@@ -118,21 +123,21 @@ def full_disk_hands_over(session):
         eventually(lambda: victim.node_id not in {p.leader for p in ground.state.partitions(topic).values()}, "others lead", 20)
         ground.progress(f"while {hurt}", 60)
         paused_ms = max(longest_gap_ms([ack for ack in stream.acks() if ack.partition == p]) for stream in ground.streams for p in range(3))
-        print(f"      no acknowledgement of a partition for at most {paused_ms:.0f} ms", flush=True)
+        print(f"no acknowledgement of a partition for at most {paused_ms:.0f} ms", flush=True)
         ground.end(hurt)
         ground.settle(topic)
         equal(pid, victim.pid, "its process")
 
 
-def _everything(session, name, nodes, replication_factor=RF, **overrides):
+def _everything(testbed, name, nodes, replication_factor=RF, **overrides):
     """Faults drawn from the seed begin and end, for a minority of the nodes at a time as a rule, now and then for more."""
-    with ChaosGround(session, f"chaos-{name}", nodes, **overrides) as ground:
+    with ChaosGround(testbed, f"chaos-{name}", nodes, **overrides) as ground:
         chance, count = ground.chance, len(nodes)
         partitions = 2 * count
         topic = ground.topic("everything", partitions, replication_factor, **{"min.insync.replicas": replication_factor - 1})
         ground.load(topic, partitions)
         now, begun = {}, 0
-        end = time.monotonic() + session.seconds
+        end = time.monotonic() + testbed.seconds
         while time.monotonic() < end:
             most = chance.choice([count // 2] * 3 + [count])
             node = ground.nodes[chance.randint(1, count)]
@@ -146,48 +151,24 @@ def _everything(session, name, nodes, replication_factor=RF, **overrides):
             time.sleep(chance.uniform(LEAST_REST_S, MOST_REST_S))
         while now:
             ground.end(now.pop(chance.choice(sorted(now))))
-        print(f"      seed {session.seed}: {begun} faults in {session.seconds} s", flush=True)
+        print(f"seed {testbed.seed}: {begun} faults in {testbed.seconds} s", flush=True)
         ground.settle(topic, partitions)
 
 
-def _both_kinds(session):
-    """A quorum of both kinds, in which either may lead, and replicas on both."""
-    _everything(session, "both-kinds", _nodes([DOHLE, APACHE, DOHLE], 3))
+def test_everything_of_three(testbed):
+    _everything(testbed, "of-3", _nodes(testbed.nodes, 3))
 
 
-def _control(session):
-    """Apache Kafka alone: what fails here is the scenario's fault, the checker's, or Kafka's own. Two nodes, as they take much memory."""
+def test_everything_of_five(testbed):
+    _everything(testbed, "of-5", _nodes(testbed.nodes, 5))
+
+
+def test_both_kinds(testbed):
+    """Injects random faults into a cluster of Dohle and Apache Kafka nodes."""
+    _everything(testbed, "both-kinds", _nodes([DOHLE, APACHE, DOHLE], 3))
+
+
+def test_control(testbed):
+    """Runs Apache Kafka alone, so a failure points to the test or to Kafka. It has only two nodes, to save memory."""
     of_two = {name: "2" for name in ("default.replication.factor", "offsets.topic.replication.factor")}
-    _everything(session, "control", {1: (APACHE, BOTH), 2: (APACHE, BROKER)}, 2, **of_two, **{"min.insync.replicas": "1"})
-
-
-SCENARIOS = {
-    "cut_from_nodes": lambda session: _hurt(session, faults.CutFromNodes, False),
-    "cut_from_nodes_controller": lambda session: _hurt(session, faults.CutFromNodes, True),
-    "cut_from_all": lambda session: _hurt(session, faults.CutFromAll, False),
-    "deaf": lambda session: _hurt(session, faults.Deaf, False),
-    "deaf_controller": lambda session: _hurt(session, faults.Deaf, True),
-    "mute": lambda session: _hurt(session, faults.Mute, False),
-    "mute_controller": lambda session: _hurt(session, faults.Mute, True),
-    "cut_from_one": lambda session: _hurt(session, faults.CutFromOne, False),
-    "lossy": lambda session: _hurt(session, faults.Lossy, False),
-    "full_disk": lambda session: _hurt(session, faults.FullDisk, False, goes_on=False),
-    "full_disk_controller": lambda session: _hurt(session, faults.FullDisk, True),
-    "wrong_clock": lambda session: _hurt(session, faults.WrongClock, True),
-    "full_disk_hands_over": full_disk_hands_over,
-    "everything_of_three": lambda session: _everything(session, "of-3", _nodes(session.nodes, 3)),
-    "everything_of_five": lambda session: _everything(session, "of-5", _nodes(session.nodes, 5)),
-    "both_kinds": _both_kinds,
-    "control": _control,
-}
-
-
-def asked(parts):
-    return any(part.startswith("chaos") for part in parts)
-
-
-def run(session):
-    if not asked(session.parts):
-        return
-    for name, body in SCENARIOS.items():
-        session.run(f"chaos/{name}", lambda body=body: body(session))
+    _everything(testbed, "control", {1: (APACHE, BOTH), 2: (APACHE, BROKER)}, 2, **of_two, **{"min.insync.replicas": "1"})

@@ -1,4 +1,4 @@
-"""Apache's command line tools on a cluster of three nodes, and on the files that it writes."""
+"""Runs Apache's command-line tools against a three-node cluster and on the files that it writes."""
 
 import json
 import re
@@ -6,25 +6,23 @@ import shutil
 
 from harness.cluster import BOTH
 from harness.scenario import check, contains, equal, eventually
+from interop import tools
+from interop.ground import Ground
 
-from . import tools
-from .cluster_ground import Ground
-
-NAME = "tools"
 SHELL = "org.apache.kafka.shell.MetadataShell"
 
 
-def ground(session, name):
+def new_ground(testbed):
     # Snapshots of the metadata as soon as there is a little of it; checkpoints while somebody looks.
     soon = {"log.flush.offset.checkpoint.interval.ms": "2000", "replica.high.watermark.checkpoint.interval.ms": "2000"}
-    return Ground(session, name, **{"metadata.log.max.record.bytes.between.snapshots": "8000", **soon})
+    return Ground(testbed, "tools", **{"metadata.log.max.record.bytes.between.snapshots": "8000", **soon})
 
 
 def _on_controller(ground, name, *args, **options):
     return ground.tools.call(name, "--bootstrap-controller", ground.cluster.bootstrap_controllers, *args, **options)
 
 
-def quorum(ground):
+def test_quorum(ground):
     status = ground.tools.ask(tools.QUORUM, "describe", "--status")
     told = ground.state.quorum()
     equal(str(told.leader), re.search(r"LeaderId:\s+(\d+)", status).group(1), "LeaderId")
@@ -39,7 +37,7 @@ def quorum(ground):
     contains(_on_controller(ground, tools.QUORUM, "describe", "--status"), "LeaderEpoch", "asked of the controllers")
 
 
-def cluster(ground):
+def test_cluster(ground):
     contains(ground.tools.call(tools.CLUSTER, "cluster-id", "--bootstrap-server", ground.cluster.bootstrap), "4L6g3nShT-eMCtK--X86sw", "cluster id")
     text = ground.tools.call(tools.CLUSTER, "list-endpoints", "--bootstrap-server", ground.cluster.bootstrap)
     for node in ground.nodes.values():
@@ -49,7 +47,7 @@ def cluster(ground):
         check(re.search(rf"^{node.node_id}\s+{re.escape(node.host)}\s+{node.controller_port}\b", text, re.M), f"controller {node.node_id} is not among\n{text}")
 
 
-def features(ground):
+def test_features(ground):
     def levels(text):
         return dict(re.findall(r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", text))
 
@@ -82,8 +80,8 @@ def _filled(ground, hint, assignment, megabytes=0, **configs):
     return topic
 
 
-def reassignment(ground):
-    """Two replicas become two others, three and one."""
+def test_reassignment(ground):
+    """Reassigns partitions with two replicas to two, three and one replicas."""
     topic = _filled(ground, "moved", {0: [1, 2], 1: [3, 1], 2: [3, 2]}, 3)
     text = ground.tools.ask(tools.REASSIGN, "--topics-to-move-json-file", _topics(ground, topic), "--broker-list", "1,2,3", "--generate")
     contains(text, "Proposed partition reassignment configuration", "generate")
@@ -108,8 +106,8 @@ def _topics(ground, *names):
     return path
 
 
-def throttled_and_cancelled(ground):
-    """A throttle holds a reassignment back until it is cancelled; nothing of it is left."""
+def test_throttled_and_cancelled(ground):
+    """A throttle delays a reassignment until it is cancelled. The new replicas and the throttle are then removed."""
     topic = _filled(ground, "throttled", {0: [1]}, 6)
     plan = _plan(ground, topic, {0: [2, 3]})
     text = ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--execute", "--throttle", 1000)
@@ -136,8 +134,8 @@ def throttled_and_cancelled(ground):
     ground.check_replicas(topic, 0)
 
 
-def throttled_leader(ground):
-    """The leader alone is throttled: what it sends beyond the first answers waits."""
+def test_throttled_leader(ground):
+    """A throttle on the leader alone delays everything after the first fetch responses."""
     topic = _filled(ground, "slow", {0: [1]}, 6)
     ground.tools.ask(tools.CONFIG, "--entity-type", "brokers", "--entity-name", "1", "--alter", "--add-config", "leader.replication.throttled.rate=1000")
     ground.tools.ask(tools.CONFIG, "--entity-type", "topics", "--entity-name", topic, "--alter", "--add-config", "leader.replication.throttled.replicas=*")
@@ -157,7 +155,7 @@ def throttled_leader(ground):
     ground.check_replicas(topic, 0)
 
 
-def elections(ground):
+def test_elections(ground):
     topic = _filled(ground, "elected", {0: [1, 2, 3], 1: [2, 3, 1], 2: [3, 1, 2]})
     ground.cluster.restart(ground.nodes[2])
     ground.cluster.await_whole(topic)
@@ -169,8 +167,8 @@ def elections(ground):
     eventually(lambda: {i: p.leader for i, p in ground.state.partitions(topic).items()} == {0: 1, 1: 2, 2: 3}, "the preferred leaders")
 
 
-def unclean_election(ground):
-    """The only replica in sync dies: the partition is without leader until somebody asks for the other one."""
+def test_unclean_election(ground):
+    """After the only in-sync replica dies, the partition has no leader until an unclean election is requested."""
     topic = _filled(ground, "unclean", {0: [2, 3]}, **{"min.insync.replicas": 1})
     controller = ground.state.active_controller().node_id
     if controller in (2, 3):
@@ -195,7 +193,7 @@ def unclean_election(ground):
     ground.check_replicas(topic, 0)
 
 
-def log_dirs_and_topics(ground):
+def test_log_dirs_and_topics(ground):
     topic = _filled(ground, "described", {0: [3, 1, 2], 1: [1, 2, 3]}, 1)
     text = ground.tools.ask(tools.TOPIC, "--describe", "--topic", topic)
     check(re.search(r"Partition: 0\tLeader: 3\tReplicas: 3,1,2\tIsr: 3,1,2\tElr: \tLastKnownElr: ", text), text)
@@ -224,8 +222,8 @@ def _dump(ground, node, what, *args):
     return text
 
 
-def dumped_files(ground):
-    """All log files of all nodes, while they run; the cluster's metadata, and its snapshots."""
+def test_dumped_files(ground):
+    """DumpLogSegments reads the logs, the metadata log and the snapshots of all running nodes."""
     topic = _filled(ground, "dumped", {0: [1, 2, 3]}, 3, **{"segment.bytes": 1048576})
     group = ground.topic("group", 1)
     ground.tools.produce(group, ["k:v"])
@@ -267,7 +265,7 @@ def _check_metadata_dump(ground, node, directory, topic):
         contains(text, record, f"metadata of node {node.node_id}")
 
 
-def metadata_shell(ground):
+def test_metadata_shell(ground):
     """The shell reads each node's newest snapshot."""
     topic = ground.topic("shell", 3)
     known = ground.state.quorum().high_watermark
@@ -289,8 +287,8 @@ def _shell(ground, snapshot, *command):
     return ground.tools.apart(SHELL, "--snapshot", snapshot, *command).split()
 
 
-def unregister(ground):
-    """A broker that won't come back is taken out of the cluster."""
+def test_unregister(ground):
+    """Unregisters a broker that has stopped for good."""
     ground.state.quorum()
     node = ground.cluster.add(4, ground.nodes[3].kind, "broker")
     node.start()
@@ -304,12 +302,12 @@ def unregister(ground):
                                                                 "--include-fenced-brokers"), re.M), "broker 4 is gone")
 
 
-def voters_change(session):
-    """A dynamic quorum: a voter is added, the active controller is removed, under load."""
-    with Ground(session, "voters", {i: (session.nodes[i - 1], BOTH) for i in (1, 2, 3)}, "dynamic") as ground:
+def test_voters_change(testbed):
+    """Adds a voter to a dynamic quorum and removes the active controller, under load."""
+    with Ground(testbed, "voters", {i: (testbed.nodes[i - 1], BOTH) for i in (1, 2, 3)}, "dynamic") as ground:
         topic = ground.topic("voted", 3)
         ground.load(topic)
-        node = ground.cluster.add(4, session.nodes[0], BOTH).start()
+        node = ground.cluster.add(4, testbed.nodes[0], BOTH).start()
         ground.cluster.await_brokers()
         eventually(lambda: 4 in ground.state.quorum().observers, "the new node observes")
         ground.tools.call(tools.QUORUM, "--bootstrap-server", ground.cluster.bootstrap, "--command-config", node.directory / "server.properties",
@@ -331,8 +329,3 @@ def voters_change(session):
 
 def _directory_id(node):
     return re.search(r"^directory.id=(.*)$", (node.data / "meta.properties").read_text(), re.M).group(1)
-
-
-SHARED = [quorum, cluster, features, reassignment, throttled_and_cancelled, throttled_leader, elections, unclean_election, log_dirs_and_topics, dumped_files,
-          metadata_shell, unregister]
-ALONE = [voters_change]

@@ -1,43 +1,48 @@
-"""The ground that a cluster's scenarios stand on: its nodes, streams of records through it, and the checks of what is left."""
+"""The fixture of the cluster tests: the nodes, the clients that put load on them, and the final consistency checks."""
 
 from harness import broker as brokers
 from harness import history, log_files, packages
-from harness.cluster import BOTH, Cluster
+from harness.cluster import APACHE, BOTH, Cluster
 from harness.process import run as run_process
 from harness.scenario import check, eventually
+from interop import drivers, jvm, tools
 
-from . import clients, java, tools
-
-HEAP = "256m"
 RF = 3
 
 
+class _SmallApache(brokers.Apache):
+    heap = "256m"  # A cluster has several of these JVMs.
+
+
 def stream_argv(client):
-    if client == "java":
-        classes = java.classes(packages.KAFKA_VERSION, "v4")
-        return ["java", *java.QUIET, "-Xmx128m", "-cp", classes, "Stream"]
-    return [packages.python_venv(clients.CLIENTS / "python/requirements.txt"), clients.CLIENTS / "python/stream.py"]
+    """Returns the command of the load generator for "java" or "librdkafka"."""
+    return jvm.command("Stream", options=["-Xmx128m"]) if client == "java" else drivers.python_command("stream")
 
 
 class Ground:
-    """A running cluster, with the streams and tools that work on it. A context: everything ends with it."""
+    """A cluster with its load generators and tools. As a context manager, it starts the cluster and stops everything on exit."""
 
     _made = 0
 
-    def __init__(self, session, name, nodes=None, voters=None, network=None, **overrides):
-        nodes = nodes or {i + 1: (kind, BOTH) for i, kind in enumerate(session.nodes)}
-        self.session = session
+    def __init__(self, testbed, name, nodes=None, voters=None, network=None, **overrides):
+        nodes = nodes or {i + 1: (kind, BOTH) for i, kind in enumerate(testbed.nodes)}
+        self.testbed = testbed
         Ground._made += 1
-        self.directory = session.directory / f"{name}-{Ground._made}"
+        self.directory = testbed.directory / f"{name}-{Ground._made}"
         self.directory.mkdir()
-        brokers.Apache.heap = HEAP
-        self.cluster = Cluster(self.directory, nodes, voters or session.voters, overrides, network=network)
+        self.cluster = Cluster(self.directory, nodes, voters or testbed.voters, overrides, {**brokers.KINDS, APACHE: _SmallApache}, network)
         self.state = self.cluster.state
-        self.tools = tools.Tools(session, self.cluster)
+        self.tools = tools.Tools(self.cluster)
         self.streams = []
         self._count = 0
 
     def __enter__(self):
+        return self.start()
+
+    def __exit__(self, *_):
+        self.close()
+
+    def start(self):
         try:
             self.cluster.start()
         except BaseException:
@@ -45,9 +50,9 @@ class Ground:
             raise
         return self
 
-    def __exit__(self, *_):
+    def close(self):
         for death in filter(None, (node.death() for node in self.nodes.values())):
-            print("      " + death.replace("\n", "\n      "), flush=True)
+            print(death)
         for stream in self.streams:
             stream.kill()
         self.tools.close()
@@ -74,7 +79,7 @@ class Ground:
 
     def load(self, topic, partitions=3, **options):
         """librdkafka and Java on one topic, each with a group of its own, all under way."""
-        for client in self.session.streams:
+        for client in self.testbed.streams:
             self.stream(client, topic, partitions, **options)
         self.progress("at first", 90)
 
@@ -108,7 +113,7 @@ class Ground:
         history.check_history(streams, logs, self._repeating(streams))
         size = sum(self.check_replicas(topic, p) for p in range(partitions))
         refused = [line for stream in streams for line in stream.refused()]
-        print(f"      {sum(len(s.acks()) for s in streams)} acknowledged, {len(refused)} refused, {size} bytes the same on all replicas", flush=True)
+        print(f"{sum(len(s.acks()) for s in streams)} acknowledged, {len(refused)} refused, {size} bytes the same on all replicas", flush=True)
         return refused
 
     def _repeating(self, streams):
@@ -140,4 +145,3 @@ class Ground:
     def _metadata_at(self, high_watermark):
         found = {node.node_id: log_files.batches(node.data / "__cluster_metadata-0") for node in self.nodes.values()}
         return all(batches and batches[-1][1] + 1 >= high_watermark for batches in found.values())
-

@@ -1,24 +1,27 @@
-"""A cluster of three nodes under load while they are killed, stopped and restarted: no acknowledged record is lost, none of an idempotent
-producer is there twice, order stays, consumers go on where they were."""
+"""Kills, pauses and restarts the nodes of a three-node cluster under load.
+
+No acknowledged record may be lost, no record of an idempotent producer may appear twice, the order must be preserved,
+and consumers must resume at their positions.
+"""
+
+import pytest
 
 from harness import packages
 from harness.cluster import DOHLE, Node
 from harness.process import run as run_process
 from harness.scenario import check, equal, eventually
+from interop import tools
+from interop.ground import Ground
 
-from . import tools
-from .cluster_ground import Ground
-
-NAME = "failures"
 LONGEST_STOP_S = 15  # half of what Kubernetes gives a Pod
 
 
-def ground(session, name):
-    return Ground(session, name)
+def new_ground(testbed):
+    return Ground(testbed, "failures")
 
 
-def replicated(ground):
-    """What kcat and Java's tools write with acks=all is on all three, the same bytes, and read by the other."""
+def test_replicated(ground):
+    """Records that kcat and the Java tools write with acks=all are identical on all replicas, and both clients read them."""
     topic = ground.topic("replicated", 3)
     kcat = packages.command("kcat", "kcat")
     lines = [f"k{i}:value {i}" for i in range(300)]
@@ -62,18 +65,18 @@ def _neither(ground, *nodes):
     return next(node for node in ground.nodes.values() if node not in nodes)
 
 
-def kill_leader(ground):
-    """Of the three partitions each node leads one: the victim isn't the active controller."""
+def test_kill_leader(ground):
+    """Kills a node that leads a partition and is not the active controller."""
     _kill(ground, lambda topic: [_neither(ground, ground.state.active_controller())])
 
 
-def kill_controller(ground):
-    """The active controller, which here leads a partition too."""
+def test_kill_controller(ground):
+    """Kills the active controller, which also leads a partition."""
     _kill(ground, lambda topic: [ground.state.active_controller()])
 
 
-def kill_follower(ground):
-    """A topic of one partition, of which the victim holds a follower."""
+def test_kill_follower(ground):
+    """Kills a follower of a topic with one partition."""
     topic = ground.topic("follower", 1)
     ground.load(topic, 1)
     victim = _neither(ground, ground.state.leader(topic), ground.state.active_controller())
@@ -98,17 +101,17 @@ def _each_in_turn(ground, stop, start):
     equal([], ground.settle(topic), "refused records")
 
 
-def kill_one_after_the_other(ground):
+def test_kill_one_after_the_other(ground):
     _each_in_turn(ground, lambda node: node.kill(), lambda node: node.launch())
 
 
-def kill_all(ground):
-    """All at once: what was acknowledged is there when they are back."""
+def test_kill_all(ground):
+    """Kills all nodes at once. Every acknowledged record must survive."""
     _kill(ground, lambda topic: list(ground.nodes.values()))
 
 
-def kill_two(ground):
-    """The quorum is gone until they are back; nothing that was acknowledged is."""
+def test_kill_two(ground):
+    """Kills two nodes, so that there is no quorum until they return. Every acknowledged record must survive."""
     _kill(ground, lambda topic: [node for node in ground.nodes.values() if node is not ground.state.active_controller()])
 
 
@@ -118,21 +121,23 @@ def _pause(ground, choose):
     _hurt(ground, choose, lambda node: node.pause(), lambda node: node.resume(), hasty=True)
 
 
-def pause_leader(ground):
+def test_pause_leader(ground):
     _pause(ground, lambda topic: [_neither(ground, ground.state.active_controller())])
 
 
-def pause_controller(ground):
+def test_pause_controller(ground):
     _pause(ground, lambda topic: [ground.state.active_controller()])
 
 
-def rolling_restart(ground):
-    """Clean stops: no client sees an error, and leaders move before their node goes."""
+def test_rolling_restart(ground):
+    """Restarts each node cleanly. No client may see an error."""
     _each_in_turn(ground, lambda node: node.stop(), lambda node: node.start())
 
 
-def stop_without_controller(ground):
-    """SIGTERM while the two other nodes are silent, and while they are gone: it ends soon, cleanly, and nothing is lost."""
+def test_stop_without_controller(ground):
+    """A node stops quickly and cleanly on SIGTERM while the other two are paused, and also while they are dead."""
+    if DOHLE not in ground.testbed.nodes:
+        pytest.skip("Apache Kafka waits five minutes for a controller")
     topic = ground.topic("alone", 3)
     ground.load(topic, hasty=True)
     for leave, come_back in ((Node.pause, Node.resume), (Node.kill, Node.launch)):
@@ -151,7 +156,7 @@ def stop_without_controller(ground):
     ground.check_metadata_logs()
 
 
-def plain_producers(ground):
+def test_plain_producers(ground):
     """Without idempotence records may come twice, but none is lost."""
     topic = ground.topic("plain", 3)
     ground.load(topic, idempotent=False)
@@ -163,8 +168,8 @@ def plain_producers(ground):
     equal([], ground.settle(topic), "refused records")
 
 
-def under_min_insync(ground):
-    """With fewer in sync than min.insync.replicas, acks=all is refused and acks=1 isn't."""
+def test_under_min_insync(ground):
+    """With fewer in-sync replicas than min.insync.replicas, the leader rejects acks=all and accepts acks=1."""
     topic = ground.topic("insync", 1, **{"min.insync.replicas": 3})
     victim = _neither(ground, ground.state.leader(topic), ground.state.active_controller())
     victim.kill()
@@ -182,8 +187,3 @@ def under_min_insync(ground):
     values = [value for _, value in ground.read_all(topic, 1)[0]]
     equal(["b", "c"], [v for v in values if v != "a"], "values")
     ground.check_replicas(topic, 0)
-
-
-SHARED = [replicated, kill_leader, kill_follower, kill_controller, kill_one_after_the_other, kill_two, kill_all, pause_leader, pause_controller,
-          rolling_restart, stop_without_controller, plain_producers, under_min_insync]
-ALONE = []

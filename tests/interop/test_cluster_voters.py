@@ -1,5 +1,4 @@
-"""Quorums whose voters change of themselves or all at once: configured voters that become the log's (kraft.version 0 to 1), controllers that
-join by themselves. Under load, on nodes of the kinds that `--nodes` says."""
+"""Changes the voters of a quorum under load: the upgrade from kraft.version 0 to 1, and controllers that join automatically."""
 
 import re
 import shutil
@@ -7,16 +6,14 @@ import shutil
 from harness.cluster import BOTH
 from harness.process import Failure
 from harness.scenario import check, equal, eventually
+from interop import tools
+from interop.ground import Ground
 
-from . import tools
-from .cluster_ground import Ground
-
-NAME = "voters"
 AUTO_JOIN = {"controller.quorum.auto.join.enable": "true"}
 
 
-def _ground(session, name, voters):
-    return Ground(session, name, {i: (session.nodes[i - 1], BOTH) for i in (1, 2, 3)}, voters)
+def _ground(testbed, name, voters):
+    return Ground(testbed, name, {i: (testbed.nodes[i - 1], BOTH) for i in (1, 2, 3)}, voters)
 
 
 def _directory_id(node):
@@ -44,14 +41,14 @@ def _upgraded(ground):
     try:
         ground.tools.ask(tools.FEATURES, "upgrade", "--feature", "kraft.version=1")
     except Failure as failure:  # not all voters have told the leader of themselves yet
-        print(f"      {str(failure).splitlines()[0][:150]}", flush=True)
+        print(f"{str(failure).splitlines()[0][:150]}", flush=True)
         return False
     return True
 
 
-def raised(session):
-    """FeatureCommand makes a quorum of controller.quorum.voters one of the log: a voter is added then, another removed, the configuration forgotten."""
-    with _ground(session, "raised", "static") as ground:
+def test_raised(testbed):
+    """FeatureCommand upgrades a static quorum to a dynamic one. A voter is then added, and another one is removed."""
+    with _ground(testbed, "raised", "static") as ground:
         topic = ground.topic("raised", 3)
         ground.load(topic)
         equal("0", _level(ground), "kraft.version")
@@ -65,7 +62,7 @@ def raised(session):
         eventually(lambda: _are_voters(ground, ground.nodes.values()), "voters with their directories", 30)
         ground.progress("with kraft.version 1")
         ground.cluster.voters = "dynamic"  # properties of later starts
-        node = ground.cluster.add(4, session.nodes[0], BOTH).start()
+        node = ground.cluster.add(4, testbed.nodes[0], BOTH).start()
         ground.cluster.await_brokers()
         eventually(lambda: 4 in ground.state.quorum().observers, "the new node observes")
         ground.tools.call(tools.QUORUM, "--bootstrap-server", ground.cluster.bootstrap, "--command-config", node.directory / "server.properties",
@@ -84,12 +81,12 @@ def raised(session):
         ground.check_metadata_logs()
 
 
-def joins_by_itself(session):
-    """controller.quorum.auto.join.enable: a fourth controller becomes a voter unasked, and once more when it has lost its disk."""
-    with _ground(session, "joins", "dynamic") as ground:
+def test_joins_by_itself(testbed):
+    """With controller.quorum.auto.join.enable, a fourth controller becomes a voter, and does so again after losing its disk."""
+    with _ground(testbed, "joins", "dynamic") as ground:
         topic = ground.topic("joined", 3)
         ground.load(topic)
-        node = ground.cluster.add(4, session.nodes[0], BOTH)
+        node = ground.cluster.add(4, testbed.nodes[0], BOTH)
         node.overrides.update(AUTO_JOIN)
         node.start()
         ground.cluster.await_brokers()
@@ -109,7 +106,3 @@ def joins_by_itself(session):
             dead.start()
         equal([], ground.settle(topic), "refused records")
         ground.check_metadata_logs()
-
-
-SHARED = []
-ALONE = [raised, joins_by_itself]

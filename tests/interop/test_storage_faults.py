@@ -1,40 +1,27 @@
-"""Disks that fail, fill up or turn read-only, and corrupt files, as a client and an operator see them: the error on the wire, the line in
-the log, the metric; and that the rest goes on. The disk is broken by faults/failing_disk.c, so that it works for every user and file system."""
+"""Tests disks that fail, fill up or become read-only, and corrupt files.
 
-import pathlib
+The tests check the error that a client receives, the log line and the metric, and that other partitions stay available.
+"""
+
+import contextlib
+import functools
 import re
 import socket
 import struct
 
-from harness import packages
+import pytest
+
+from harness import packages, wire
 from harness.process import run as run_program
 from harness.scenario import check, contains, equal, eventually
-
-from .metrics import Admin
+from interop.admin_endpoint import Admin
+from interop.disk import Disk
 
 DISK_ERROR = "Disk error"  # librdkafka's text for KAFKA_STORAGE_ERROR
 CORRUPT_MESSAGE, STORAGE_ERROR, NOT_LEADER = 2, 56, 6
 APACHE_STOPS = "Apache Kafka shuts down when its only log directory refuses a write, and doesn't start with one that is read-only"
 
-
-class Disk:
-    """The disk of one broker."""
-
-    def __init__(self, session, broker):
-        library = session.directory / "failing_disk.so"
-        if not library.exists():
-            source = pathlib.Path(__file__).parents[1] / "faults/failing_disk.c"
-            run_program(["gcc", "-shared", "-fPIC", "-O2", "-o", library, source, "-ldl"])
-        self._control = broker.directory / "failing"
-        broker.environment.update({"LD_PRELOAD": str(library), "FAILING_DISK": str(self._control)})
-
-    def fails(self, how, directory):
-        fresh = self._control.with_suffix(".new")
-        fresh.write_text(f"{how} {directory}\n")
-        fresh.rename(self._control)
-
-    def is_well(self):
-        self._control.unlink()
+_protocol = functools.cache(wire.Protocol)
 
 
 def kcat(broker, *args, stdin=None, must=True):
@@ -43,11 +30,14 @@ def kcat(broker, *args, stdin=None, must=True):
 
 
 def create(broker, topic, partitions, *configs):
-    argv = ["java", "-cp", f"{packages.kafka_jars()}/*", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "org.apache.kafka.tools.TopicCommand",
-            "--bootstrap-server", broker.bootstrap, "--create", "--topic", topic, "--partitions", partitions]
-    for config in configs:
-        argv += ["--config", config]
-    run_program(argv)
+    """Creates a topic and waits until all its partitions have a leader."""
+    settings = [dict(zip(("name", "value"), config.split("="))) for config in configs]
+    body = {"topics": [{"name": topic, "numPartitions": partitions, "replicationFactor": 1, "configs": settings}], "timeoutMs": 60000}
+    with contextlib.closing(wire.Connection(broker.port, timeout_s=90)) as connection:
+        connection.send(_protocol().request("CreateTopics", 7, body))
+        result = _protocol().response("CreateTopics", 7, connection.receive())[1]["topics"][0]
+    equal(0, result["errorCode"], f"the error code of CreateTopics ({result['errorMessage']})")
+    eventually(lambda: all(fetch_error(broker, topic, p, 0) == 0 for p in range(partitions)), f"leaders for {topic}")
 
 
 def produce(broker, topic, partition, values, must=True):
@@ -90,8 +80,8 @@ def segments(directory):
     return sorted(directory.glob("*.log"))
 
 
-def new_broker(session, name, directories=1, **overrides):
-    broker = session.new_broker("storage-" + name, **overrides)
+def new_broker(testbed, name, directories=1, **overrides):
+    broker = testbed.new_broker("storage-" + name, **overrides)
     broker.all_data = [broker.data, *(broker.directory / f"data{i}" for i in range(2, directories + 1))]
     broker.overrides["log.dirs"] = ",".join(str(d) for d in broker.all_data)
     return broker
@@ -103,9 +93,19 @@ def lines_with(broker, *parts):
 
 # ---- one directory that refuses writes for a while
 
-def refused_for_a_while(session, how, advice):
-    broker = new_broker(session, how.lower())
-    disk = Disk(session, broker)
+def test_full_disk_gets_room(testbed):
+    _check_refused_for_a_while(testbed, "ENOSPC", "free space")
+
+
+def test_read_only_for_a_while(testbed):
+    _check_refused_for_a_while(testbed, "EROFS", "read-only")
+
+
+def _check_refused_for_a_while(testbed, how, advice):
+    if testbed.kind != "dohle":
+        pytest.skip(APACHE_STOPS)
+    broker = new_broker(testbed, how.lower())
+    disk = Disk(broker)
     broker.start()
     create(broker, "t", 1)
     produce(broker, "t", 0, values(0, 20))
@@ -135,16 +135,16 @@ def _created(broker, topic):
 
 # ---- the directory of the metadata log
 
-def metadata_log_fails(session):
-    """The broker would never learn again who leads: its process ends, and whatever looks after it starts another."""
-    broker = new_broker(session, "metadata-log")
-    disk = Disk(session, broker)
+def test_metadata_log_fails(testbed):
+    """A broker whose metadata log fails cannot learn of new leaders, so it exits and leaves the restart to its supervisor."""
+    broker = new_broker(testbed, "metadata-log")
+    disk = Disk(broker)
     broker.start()
     create(broker, "t", 1)
     produce(broker, "t", 0, values(0, 10))
     disk.fails("EIO", broker.data / "__cluster_metadata-0")
     eventually(lambda: not broker.alive(), "the process ends", 60)
-    if session.kind == "dohle":
+    if testbed.kind == "dohle":
         equal(3, broker.process.returncode, "the exit code")
         contains(broker.log_path.read_text(errors="replace").splitlines()[-1], "its metadata log has failed", "the last line")
     else:
@@ -157,10 +157,10 @@ def metadata_log_fails(session):
 
 # ---- one of two directories
 
-def spread_over_two(session, name):
+def spread_over_two(testbed, name):
     """A broker with records 0…9 in each of four partitions, two in each directory."""
-    broker = new_broker(session, name, directories=2)
-    disk = Disk(session, broker)
+    broker = new_broker(testbed, name, directories=2)
+    disk = Disk(broker)
     broker.start()
     create(broker, "t", 4)
     for p in range(4):
@@ -173,7 +173,7 @@ def spread_over_two(session, name):
     return broker, disk, good, bad
 
 
-def check_offline(session, broker, good, bad):
+def check_offline(testbed, broker, good, bad):
     failed = str(broker.all_data[1])
     for p in good:
         produce(broker, "t", p, values(10, 15))
@@ -183,7 +183,7 @@ def check_offline(session, broker, good, bad):
     # The controller was told: nobody leads what lies there.
     eventually(lambda: all(re.search(rf"partition {p}, leader -1,", kcat(broker, "-L", "-t", "t")[1]) for p in bad), "partitions without leader")
     check(all(re.search(rf"partition {p}, leader 1,", kcat(broker, "-L", "-t", "t")[1]) for p in good), "the others keep theirs")
-    if session.kind == "dohle":
+    if testbed.kind == "dohle":
         scrape = Admin(broker).scrape()
         equal(1.0, scrape.get("kafka_log_logmanager_offlinelogdirectorycount"), "offlinelogdirectorycount")
         equal(1.0, scrape.get("kafka_log_logmanager_logdirectoryoffline", logDirectory=failed), "logdirectoryoffline of the failed one")
@@ -201,23 +201,33 @@ def check_all_back(broker, good, bad):
     broker.stop()
 
 
-def one_of_two_fails(session):
-    broker, disk, good, bad = spread_over_two(session, "fails")
+def test_one_of_two_directories_fails(testbed):
+    broker, disk, good, bad = spread_over_two(testbed, "fails")
     disk.fails("EIO", broker.all_data[1])
     contains(produce(broker, "t", bad[0], values(900, 901), must=False), "Broker:", "a producer to the failed directory")
-    check_offline(session, broker, good, bad)
+    check_offline(testbed, broker, good, bad)
     broker.kill()
     disk.is_well()
     broker.start()
     check_all_back(broker, good, bad)
 
 
-def one_of_two_is_not_usable_at_start(session, how):
-    broker, disk, good, bad = spread_over_two(session, "start-" + how.lower())
+def test_one_of_two_directories_fails_at_start(testbed):
+    _check_one_of_two_unusable_at_start(testbed, "EIO")
+
+
+def test_one_of_two_directories_read_only_at_start(testbed):
+    if testbed.kind != "dohle":
+        pytest.skip(APACHE_STOPS)
+    _check_one_of_two_unusable_at_start(testbed, "EROFS")
+
+
+def _check_one_of_two_unusable_at_start(testbed, how):
+    broker, disk, good, bad = spread_over_two(testbed, "start-" + how.lower())
     broker.stop()
     disk.fails(how, broker.all_data[1])
     broker.start()
-    check_offline(session, broker, good, bad)
+    check_offline(testbed, broker, good, bad)
     check(not any((broker.all_data[0] / f"t-{p}").exists() for p in bad), "an empty log in place of one that can't be reached")
     broker.stop()
     disk.is_well()
@@ -225,9 +235,9 @@ def one_of_two_is_not_usable_at_start(session, how):
     check_all_back(broker, good, bad)
 
 
-def only_one_read_only_at_start(session):
-    broker = new_broker(session, "only-erofs")
-    disk = Disk(session, broker)
+def test_read_only_at_start(testbed):
+    broker = new_broker(testbed, "only-erofs")
+    disk = Disk(broker)
     broker.start()
     create(broker, "t", 1)
     produce(broker, "t", 0, values(0, 10))
@@ -248,9 +258,9 @@ def only_one_read_only_at_start(session):
 
 # ---- corrupt and missing files
 
-def with_segments(session, name):
+def with_segments(testbed, name):
     """A broker that was killed, with a partition of several segments."""
-    broker = new_broker(session, name)
+    broker = new_broker(testbed, name)
     broker.start()
     create(broker, "t", 2, "segment.bytes=1048576", "index.interval.bytes=1000")
     produce(broker, "t", 0, large(0, 200))
@@ -267,8 +277,8 @@ def flip(path, at, count=4):
         file.write(bytes(byte ^ 0xFF for byte in old))
 
 
-def corrupt_closed_segment(session):
-    broker = with_segments(session, "closed")
+def test_corrupt_closed_segment(testbed):
+    broker = with_segments(testbed, "closed")
     broker.stop()
     first, second = segments(broker.data / "t-0")[:2]
     flip(first, 8)  # the length of its first batch
@@ -280,14 +290,14 @@ def corrupt_closed_segment(session):
     equal(large(0, 10), consume(broker, "t", 1), "another partition")
     produce(broker, "t", 0, large(200, 210))
     equal(large(next_offset, 210), consume(broker, "t", 0, next_offset), "records produced since")
-    if session.kind == "dohle":
+    if testbed.kind == "dohle":
         contains("\n".join(lines_with(broker, "t-0", "fetch fails")), first.name[:20], "the log names the segment")
         equal(0.0, Admin(broker).scrape().get("kafka_log_logmanager_offlinelogdirectorycount"), "no directory is offline for that")
     broker.stop()
 
 
-def corrupt_unflushed_tail(session):
-    broker = with_segments(session, "tail")
+def test_corrupt_unflushed_tail(testbed):
+    broker = with_segments(testbed, "tail")
     broker.kill()
     active = segments(broker.data / "t-0")[-1]
     base = int(active.stem)
@@ -300,13 +310,14 @@ def corrupt_unflushed_tail(session):
     equal(large(0, base + 12), consume(broker, "t", 0), "records produced since")
     broker.restart()
     equal(large(0, base + 12), consume(broker, "t", 0), "after another start")
-    if session.kind == "dohle":
+    if testbed.kind == "dohle":
         check(lines_with(broker, active.name, "is not whole, cutting"), "the log says what was cut off")
     broker.stop()
 
 
-def lost_and_corrupt_indexes(session, clean):
-    broker = with_segments(session, "indexes-clean" if clean else "indexes-killed")
+@pytest.mark.parametrize("clean", [True, False], ids=["after_a_clean_stop", "after_a_kill"])
+def test_lost_and_corrupt_indexes(testbed, clean):
+    broker = with_segments(testbed, "indexes-clean" if clean else "indexes-killed")
     if clean:
         broker.stop()
     else:
@@ -324,21 +335,3 @@ def lost_and_corrupt_indexes(session, clean):
     produce(broker, "t", 0, large(200, 210))
     equal(large(0, 210), consume(broker, "t", 0), "records produced since")
     broker.stop()
-
-
-def run(session):
-    for name, body in (("full_disk_gets_room", lambda: refused_for_a_while(session, "ENOSPC", "free space")),
-                       ("read_only_for_a_while", lambda: refused_for_a_while(session, "EROFS", "read-only")),
-                       ("one_of_two_directories_read_only_at_start", lambda: one_of_two_is_not_usable_at_start(session, "EROFS"))):
-        if session.kind == "dohle":
-            session.run(f"storage/{name}", body)
-        elif session.wanted(f"storage/{name}"):
-            session.report.skip(f"storage/{name}", APACHE_STOPS)
-    session.run("storage/metadata_log_fails", lambda: metadata_log_fails(session))
-    session.run("storage/one_of_two_directories_fails", lambda: one_of_two_fails(session))
-    session.run("storage/one_of_two_directories_fails_at_start", lambda: one_of_two_is_not_usable_at_start(session, "EIO"))
-    session.run("storage/read_only_at_start", lambda: only_one_read_only_at_start(session))
-    session.run("storage/corrupt_closed_segment", lambda: corrupt_closed_segment(session))
-    session.run("storage/corrupt_unflushed_tail", lambda: corrupt_unflushed_tail(session))
-    session.run("storage/lost_and_corrupt_indexes_after_a_clean_stop", lambda: lost_and_corrupt_indexes(session, True))
-    session.run("storage/lost_and_corrupt_indexes_after_a_kill", lambda: lost_and_corrupt_indexes(session, False))

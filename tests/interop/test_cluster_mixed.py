@@ -1,14 +1,17 @@
-"""Nodes of Apache Kafka and ours in one cluster: brokers under controllers of the other kind, a quorum of voters of both. Replicas hold the
-same bytes whoever leads, and go on through kills of either."""
+"""Tests clusters that mix Apache Kafka and Dohle nodes.
+
+Brokers run under controllers of the other kind, and quorums have voters of both kinds. The replicas must contain the
+same bytes, whichever kind leads and whichever node is killed.
+"""
 
 import shutil
 
+import pytest
+
 from harness.cluster import BOTH, BROKER, CONTROLLER
 from harness.scenario import check, equal, eventually
+from interop.ground import Ground
 
-from .cluster_ground import Ground
-
-NAME = "mixed"
 THEIRS = "apache"
 
 
@@ -37,9 +40,33 @@ def _check_everything(ground, topic):
     ground.check_metadata_logs()
 
 
-def _brokers_beside(session, controller, kinds):
+@pytest.mark.ci
+def test_replication_and_leader_change(testbed):
+    """Each kind replicates from the other, and the leadership of a partition moves from Dohle to Apache Kafka and back."""
+    # Nodes only stop cleanly here. The long timeouts keep a busy machine from fencing a broker or replacing the controller.
+    settings = {"broker.session.timeout.ms": "15000", "controller.quorum.fetch.timeout.ms": "10000"}
+    nodes = {1: (THEIRS, BOTH), 2: (testbed.kind, BOTH), 3: (testbed.kind, BOTH)}
+    with Ground(testbed, "short", nodes, **settings) as ground:
+        topic = "both.ways"
+        # With two replicas, the Apache node is the only possible successor of node 2.
+        ground.state.create_topic(topic, 0, assignment={0: [1, 2], 1: [2, 1], 2: [3, 1]}, configs={"min.insync.replicas": 1})
+        ground.cluster.await_whole(topic)
+        ground.load(topic)
+        ground.cluster.await_whole()
+        ground.nodes[2].stop()
+        eventually(lambda: ground.state.partitions(topic)[1].leader == 1, "the Apache node leads partition 1", 90)
+        ground.progress("without node 2", 90)
+        ground.nodes[2].start()
+        ground.cluster.await_brokers(90)
+        ground.cluster.await_whole()
+        eventually(lambda: _led_as_preferred(ground, topic), "node 2 leads partition 1 again", 90, 0.5)
+        ground.progress("with node 2 as the leader again", 90)
+        _check_everything(ground, topic)
+
+
+def _brokers_beside(testbed, controller, kinds):
     nodes = {1: (controller, CONTROLLER), **{i + 2: (kind, BROKER) for i, kind in enumerate(kinds)}}
-    with Ground(session, f"beside-{controller}-{'-'.join(kinds)}", nodes) as ground:
+    with Ground(testbed, f"beside-{controller}-{'-'.join(kinds)}", nodes) as ground:
         topic = ground.topic("beside", 3)
         equal({2, 3, 4}, {p.leader for p in ground.state.partitions(topic).values()}, "each kind leads")
         ground.load(topic)
@@ -51,12 +78,12 @@ def _brokers_beside(session, controller, kinds):
         _check_everything(ground, topic)
 
 
-def our_brokers_under_their_controller(session):
-    _brokers_beside(session, THEIRS, [THEIRS, session.kind, session.kind])
+def test_our_brokers_under_their_controller(testbed):
+    _brokers_beside(testbed, THEIRS, [THEIRS, testbed.kind, testbed.kind])
 
 
-def their_brokers_under_our_controller(session):
-    _brokers_beside(session, session.kind, [session.kind, THEIRS, THEIRS])
+def test_their_brokers_under_our_controller(testbed):
+    _brokers_beside(testbed, testbed.kind, [testbed.kind, THEIRS, THEIRS])
 
 
 def _make_lead(ground, node):
@@ -82,10 +109,10 @@ def _has_snapshot(node):
     return any(int(path.name[:20]) > 0 for path in (node.data / "__cluster_metadata-0").glob("*.checkpoint"))
 
 
-def _voters_of_both(session, kinds):
+def _voters_of_both(testbed, kinds):
     snapshots = {"metadata.log.max.record.bytes.between.snapshots": "8000"}
     nodes = {i + 1: (kind, BOTH) for i, kind in enumerate(kinds)}
-    with Ground(session, f"voters-{'-'.join(kinds)}", nodes, **snapshots) as ground:
+    with Ground(testbed, f"voters-{'-'.join(kinds)}", nodes, **snapshots) as ground:
         topic = ground.topic("voted", 3)
         ground.load(topic)
         _through_kills(ground, topic, list(ground.nodes.values()))
@@ -97,20 +124,20 @@ def _voters_of_both(session, kinds):
         _check_everything(ground, topic)
 
 
-def voters_mostly_theirs(session):
-    _voters_of_both(session, [THEIRS, THEIRS, session.kind])
+def test_voters_mostly_theirs(testbed):
+    _voters_of_both(testbed, [THEIRS, THEIRS, testbed.kind])
 
 
-def voters_mostly_ours(session):
-    _voters_of_both(session, [THEIRS, session.kind, session.kind])
+def test_voters_mostly_ours(testbed):
+    _voters_of_both(testbed, [THEIRS, testbed.kind, testbed.kind])
 
 
-def _lost_disk(session, victim_kind, other_kind):
+def _lost_disk(testbed, victim_kind, other_kind):
     """A node that comes back with nothing gets the metadata as a snapshot from the other kind, and all its replicas."""
     snapshots = {"metadata.log.max.record.bytes.between.snapshots": "4000", "metadata.log.segment.bytes": "8388608",
                  "metadata.max.retention.bytes": "8000", "metadata.log.segment.ms": "2000", "metadata.max.retention.ms": "1000"}
     nodes = {1: (victim_kind, BROKER), 2: (other_kind, BOTH), 3: (other_kind, BROKER)}
-    with Ground(session, f"disk-{victim_kind}-{other_kind}", nodes, **snapshots) as ground:
+    with Ground(testbed, f"disk-{victim_kind}-{other_kind}", nodes, **snapshots) as ground:
         topic = ground.topic("disk", 3)
         ground.load(topic)
         victim = ground.nodes[1]
@@ -130,14 +157,9 @@ def _lost_disk(session, victim_kind, other_kind):
         _check_everything(ground, topic)
 
 
-def our_lost_disk(session):
-    _lost_disk(session, session.kind, THEIRS)
+def test_our_lost_disk(testbed):
+    _lost_disk(testbed, testbed.kind, THEIRS)
 
 
-def their_lost_disk(session):
-    _lost_disk(session, THEIRS, session.kind)
-
-
-SHARED = []
-ALONE = [our_brokers_under_their_controller, their_brokers_under_our_controller, voters_mostly_theirs, voters_mostly_ours, our_lost_disk,
-         their_lost_disk]
+def test_their_lost_disk(testbed):
+    _lost_disk(testbed, THEIRS, testbed.kind)

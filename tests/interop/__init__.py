@@ -1,0 +1,1 @@
+"""Tests that run real Kafka clients, Apache's tools and Apache Kafka itself against Dohle. See README.md."""

@@ -1,0 +1,65 @@
+"""A client for the HTTP endpoint on which a Dohle broker serves its metrics and health checks."""
+
+import http.client
+import re
+
+from harness.scenario import check, equal, eventually
+
+SAMPLE = re.compile(r"^([a-z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? (NaN|[+-]?Inf|[-+0-9.e]+)$")
+LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\]|\\.)*)"(?:,|$)')
+
+
+class Admin:
+    """The HTTP side of a broker that was started with metrics.port=0."""
+
+    def __init__(self, broker):
+        self.broker = broker
+        # The broker logs the port shortly after its first response on the Kafka port.
+        self.port = int(eventually(self._logged_port, "the metrics port appears in the log"))
+
+    def _logged_port(self):
+        """Returns the metrics port that the broker has logged since its last start, or None."""
+        life = self.broker.log_path.read_text().rpartition("listening on")[2]
+        found = re.findall(r"metrics and health on http://localhost:(\d+)/metrics", life)
+        return found[-1] if found else None
+
+    def ask(self, path, method="GET"):
+        """(status, headers, body)"""
+        connection = http.client.HTTPConnection("localhost", self.port, timeout=20)
+        try:
+            connection.request(method, path)
+            response = connection.getresponse()
+            return response.status, response.headers, response.read().decode()
+        finally:
+            connection.close()
+
+    def scrape(self):
+        status, headers, text = self.ask("/metrics")
+        equal(200, status, "status of /metrics")
+        equal("text/plain; version=0.0.4; charset=utf-8", headers["Content-Type"], "content type")
+        return Scrape(text)
+
+
+class Scrape:
+    """The samples of one scrape; parsing is strict."""
+
+    def __init__(self, text):
+        self.text = text
+        self.samples = {}
+        self.families = {}
+        for line in text.splitlines():
+            if line.startswith("# TYPE "):
+                _, _, name, kind = line.split(" ")
+                check(name not in self.families, f"two families {name}")
+                self.families[name] = kind
+            elif not line.startswith("# HELP "):
+                match = SAMPLE.match(line)
+                check(match, f"no sample: {line!r}")
+                labels = match.group(2) or ""
+                check("".join(m.group(0) for m in LABEL.finditer(labels)) == labels, f"labels of {line!r}")
+                key = (match.group(1), frozenset(LABEL.findall(labels)))
+                check(key not in self.samples, f"twice: {line!r}")
+                self.samples[key] = float(match.group(3))
+
+    def get(self, name, **labels):
+        return self.samples.get((name, frozenset(labels.items())))

@@ -1,0 +1,27 @@
+"""The command-line options of the interop and chaos suites. pytest.ini loads this module as a plugin."""
+
+import argparse
+
+
+def _list_of(*choices):
+    """Returns a parser for a comma-separated list of the given choices."""
+
+    def parse(text):
+        values = text.split(",")
+        if not set(values) <= set(choices):
+            raise argparse.ArgumentTypeError(f"{text} is not a comma-separated list of {' and '.join(choices)}")
+        return values
+
+    return parse
+
+
+def pytest_addoption(parser):
+    group = parser.getgroup("interop", "interop and chaos suites")
+    group.addoption("--cluster-nodes", type=_list_of("dohle", "apache"), metavar="KIND,KIND,KIND",
+                    help="the kinds of a cluster's three nodes (default: three times the value of --broker)")
+    group.addoption("--cluster-voters", choices=["static", "dynamic"], default="static",
+                    help="use controller.quorum.voters (static, the default) or the quorums of KIP-853 (dynamic)")
+    group.addoption("--cluster-clients", type=_list_of("librdkafka", "java"), default="librdkafka,java", metavar="CLIENT,...",
+                    help="the clients that put load on a cluster (default: librdkafka,java)")
+    group.addoption("--chaos-seconds", type=int, default=40, metavar="N",
+                    help="how long the chaos tests with random faults inject them (default: 40)")
