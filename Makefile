@@ -52,9 +52,22 @@ sim: build  ## new seeds: clusters of 1, 3 and 5 for SIM_SECONDS=120, SEEDS=200 
 	@DOHLE_SIM_FIRST=$${DOHLE_SIM_FIRST:-$$(date +%s)} DOHLE_SIM_SECONDS=$(SIM_SECONDS) DOHLE_SIM_SEEDS=$(SEEDS) \
 	  ctest --test-dir build --output-on-failure -L sim --no-tests=error
 
-image: build  ## writes OCI images of the broker and of the operator to build/image/
+programs: deps-build  ## builds the broker, the operator and the kubectl plugin into build/bin
+	@[[ -e build/build.ninja ]] || cmake --preset release -Wno-dev
+	@ninja -C build -j $(JOBS) dohle-broker dohle-operator kubectl-dohle
+
+.PHONY: programs package push deps-package
+
+image: programs  ## writes OCI images of the broker and the operator to build/image/
 	@for program in dohle-broker dohle-operator; do \
 	  python3 packaging/image.py --program $$program --binary build/bin/$$program --output build/image/$$program.tar || exit 1; done
+
+package: deps-package programs  ## writes a Debian package and a relocatable archive to build/package/
+	@python3 packaging/package.py
+
+# Nothing is built if REGISTRY is missing, or if ENGINE has already built the images from the Containerfile.
+push: $(if $(REGISTRY),$(if $(ENGINE),,deps-package image))  ## publishes the images and Helm charts to REGISTRY (ENGINE=docker, PLAIN_HTTP=1)
+	@python3 packaging/push.py --registry '$(REGISTRY)' $(if $(ENGINE),--engine '$(ENGINE)') $(if $(filter-out 0,$(PLAIN_HTTP)),--plain-http)
 
 manifests: deps-e2e  ## writes what is copied or generated in charts/ and manifests/
 	@PATH="$$(tests/e2e/kube/lab programs | tail -1):$$PATH" charts/generate
@@ -75,5 +88,5 @@ clean:  ## removes what was built; data stays
 help:  ## lists the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## */\t/' | expand -t 14
 
-deps-build deps-test deps-check deps-chaos deps-e2e: deps-%:
+deps-build deps-test deps-check deps-chaos deps-e2e deps-package: deps-%:
 	@cmake/install_dependencies.sh $*

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
-"""Writes an OCI image of a program without a container engine and without a network: one layer that holds the stripped
-binary, its shared libraries and a few files of /etc. The tar is an OCI layout and a docker archive at once, so
-`ctr images import`, `podman load` and `docker load` take it. The same input gives the same bytes.
+"""Writes an OCI image of a program. It needs neither a container engine nor a network.
+
+The image has one layer, which holds the stripped program, its shared libraries and a few files in /etc. The output is
+both an OCI layout and a Docker archive, so `ctr images import`, `podman load` and `docker load` all accept it. The
+same input always produces the same bytes.
 
   packaging/image.py --program dohle-broker --binary build/bin/dohle-broker --output build/image/dohle-broker.tar
 """
@@ -20,20 +22,20 @@ import tarfile
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-USER = 65532  # nobody in particular: what other images without a root user take
+USER = 65532  # Distroless images use this ID for their unprivileged user. The chart and the operator expect it.
 EPOCH = "1970-01-01T00:00:00Z"
 CERTIFICATES = pathlib.Path("/etc/ssl/certs/ca-certificates.crt")
 
 
 @dataclasses.dataclass(frozen=True)
 class Program:
-    """What differs between the images."""
+    """The settings of one image. The Containerfile repeats them, and tests/install checks that both agree."""
     name: str
-    most_bytes: int
+    max_bytes: int
     ports: tuple
-    arguments: tuple = ()  # what it gets unless others are given
-    data: str = "/"  # its working directory; a volume unless it is the root
-    files: dict = dataclasses.field(default_factory=dict)  # path in the image -> file in the tree
+    arguments: tuple = ()  # These are the default arguments of the program.
+    data: str = "/"  # This is the working directory. Any directory other than / is also a volume.
+    files: dict = dataclasses.field(default_factory=dict)  # Maps paths in the image to files in the repository.
 
     @property
     def path(self):
@@ -54,12 +56,16 @@ def version():
     return re.search(r"project\(dohle VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text()).group(1)
 
 
+def architecture():
+    return {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
+
+
 def libraries(binary):
-    """Path in the image -> file: every shared library that the binary loads, and the loader."""
+    """Maps the path of the dynamic loader and of each shared library that `binary` loads to the file behind it."""
     found = {}
     for line in subprocess.run(["ldd", binary], check=True, capture_output=True, text=True).stdout.splitlines():
         if "not found" in line:
-            raise SystemExit(f"image.py: {binary} needs a library that isn't there: {line.strip()}")
+            raise SystemExit(f"Cannot package {binary}, because a shared library is missing: {line.strip()}")
         match = re.search(r"(?:=> )?(/\S+) \(0x", line)
         if match:
             found[match.group(1)] = pathlib.Path(match.group(1)).resolve()
@@ -67,14 +73,15 @@ def libraries(binary):
 
 
 def stripped(path):
+    """Returns the content of a program or library without its symbols and debug information."""
     with tempfile.TemporaryDirectory() as directory:
         out = pathlib.Path(directory, "stripped")
-        subprocess.run(["strip", "--strip-unneeded", "-o", out, path], check=True)
+        subprocess.run(["strip", "--strip-unneeded", "--remove-section=.comment", "-o", out, path], check=True)
         return out.read_bytes()
 
 
 def root_file_system(program, binary):
-    """Path -> (mode, owner, content); content None is a directory."""
+    """Maps each path in the image to (mode, owner, content). The content of a directory is None."""
     files = {
         "/etc/passwd": (0o644, 0, PASSWD.encode()),
         "/etc/group": (0o644, 0, GROUP.encode()),
@@ -126,11 +133,10 @@ def to_json(value):
 
 
 def configuration(program, layer):
-    machine = {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
     labels = {"org.opencontainers.image.title": program.name, "org.opencontainers.image.version": version(),
               "org.opencontainers.image.licenses": "Apache-2.0"}
     return {
-        "created": EPOCH, "architecture": machine, "os": "linux",
+        "created": EPOCH, "architecture": architecture(), "os": "linux",
         "config": {
             "User": f"{USER}:{USER}", "WorkingDir": program.data, "Env": ["PATH=/"], "Labels": labels,
             "Entrypoint": [program.path], "Cmd": list(program.arguments), "StopSignal": "SIGTERM",
@@ -143,7 +149,7 @@ def configuration(program, layer):
 
 
 def build(program, binary, name):
-    """The bytes of the archive."""
+    """Returns the image archive as bytes. `name` is the name of the image without a tag."""
     layer = make_tar(root_file_system(program, binary))
     packed = gzip.compress(layer, compresslevel=6, mtime=0)
     config = to_json(configuration(program, layer))
@@ -176,17 +182,22 @@ def build(program, binary, name):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--program", choices=sorted(PROGRAMS), required=True)
-    parser.add_argument("--binary", required=True)
-    parser.add_argument("--output", required=True)
-    parser.add_argument("--name", help="default: localhost/PROGRAM")
+    parser.add_argument("--binary", required=True, help="the path of the built program")
+    parser.add_argument("--output", required=True, help="the tar file to write")
+    parser.add_argument("--name", help="the name of the image (default: localhost/PROGRAM)")
+    parser.add_argument("--layer-only", action="store_true", help="write only the root file system, for the Containerfile")
     options = parser.parse_args()
     program = PROGRAMS[options.program]
-    name = options.name or f"localhost/{program.name}"
-    archive = build(program, options.binary, name)
-    if len(archive) > program.most_bytes:
-        raise SystemExit(f"image.py: {len(archive)} bytes; the image may have {program.most_bytes}")
     output = pathlib.Path(options.output)
     output.parent.mkdir(parents=True, exist_ok=True)
+    if options.layer_only:
+        output.write_bytes(make_tar(root_file_system(program, options.binary)))
+        return
+    name = options.name or f"localhost/{program.name}"
+    archive = build(program, options.binary, name)
+    if len(archive) > program.max_bytes:
+        raise SystemExit(f"The image of {program.name} has {len(archive)} bytes, which exceeds its limit of "
+                         f"{program.max_bytes}. Check for new shared libraries, or raise the limit in packaging/image.py.")
     output.write_bytes(archive)
     print(f"{output}: {name}:{version()}, {len(archive) / 1e6:.1f} MB")
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""The image is small, whole, reproducible, and its program runs as a user that isn't root on a read-only root file system.
+"""Checks that an image is small, consistent and reproducible, and that it runs unprivileged on a read-only file system.
 
   packaging/image_test.py [--program dohle-broker|dohle-operator] [--binary build/bin/dohle-broker]
 
-Any binary with --version will do.
+The binary can be any program that supports --version.
 """
 
 import argparse
@@ -40,10 +40,10 @@ class Image(unittest.TestCase):
     def blob(cls, descriptor):
         return json.loads(cls.files["blobs/" + descriptor["digest"].replace(":", "/")])
 
-    def test_size(self):
-        self.assertLess(len(self.archive), program.most_bytes)
+    def test_size_is_below_the_limit(self):
+        self.assertLess(len(self.archive), program.max_bytes)
 
-    def test_every_blob_has_the_digest_that_it_is_called_by(self):
+    def test_blob_names_match_their_digests(self):
         blobs = [name for name in self.files if name.startswith("blobs/")]
         self.assertEqual(len(blobs), 3)
         for name in blobs:
@@ -51,10 +51,10 @@ class Image(unittest.TestCase):
         for descriptor in [self.manifest["config"], *self.manifest["layers"]]:
             self.assertEqual(len(self.files["blobs/" + descriptor["digest"].replace(":", "/")]), descriptor["size"])
 
-    def test_the_config_names_the_unpacked_layer(self):
+    def test_config_has_the_digest_of_the_uncompressed_layer(self):
         self.assertEqual(self.config["rootfs"]["diff_ids"], ["sha256:" + hashlib.sha256(self.layer).hexdigest()])
 
-    def test_the_docker_manifest_names_the_same_blobs(self):
+    def test_docker_manifest_refers_to_the_same_blobs(self):
         docker = json.loads(self.files["manifest.json"])[0]
         self.assertEqual(docker["Config"], "blobs/" + self.manifest["config"]["digest"].replace(":", "/"))
         self.assertEqual(docker["Layers"], ["blobs/" + self.manifest["layers"][0]["digest"].replace(":", "/")])
@@ -62,28 +62,28 @@ class Image(unittest.TestCase):
     def test_reproducible(self):
         self.assertEqual(self.archive, image.build(program, binary, f"localhost/{program.name}"))
 
-    def test_who_runs_what_where(self):
+    def test_user_entry_point_ports_and_volumes(self):
         config = self.config["config"]
         self.assertEqual(config["User"], "65532:65532")
         self.assertEqual(set(config["ExposedPorts"]), {f"{port}/tcp" for port in program.ports})
         self.assertEqual(config["Entrypoint"], [f"/{program.name}"])
         with tarfile.open(fileobj=io.BytesIO(self.layer)) as tar:
-            binary_there = tar.getmember(config["Entrypoint"][0].lstrip("/"))
+            entry_point = tar.getmember(config["Entrypoint"][0].lstrip("/"))
             volumes = [tar.getmember(path.lstrip("/")) for path in config["Volumes"]]
             for path in config["Cmd"]:
                 tar.getmember(path.lstrip("/"))
             names = tar.getnames()
-        self.assertEqual((binary_there.mode & 0o111, binary_there.uid), (0o111, 0))
+        self.assertEqual((entry_point.mode & 0o111, entry_point.uid), (0o111, 0))
         self.assertEqual([(v.isdir(), v.uid, v.gid) for v in volumes], [(True, 65532, 65532)] * len(volumes))
         self.assertEqual(names, sorted(names))
 
-    def test_nothing_that_others_could_write_or_that_gives_rights(self):
+    def test_no_file_is_setuid_or_writable_by_others(self):
         with tarfile.open(fileobj=io.BytesIO(self.layer)) as tar:
             for member in tar.getmembers():
                 self.assertFalse(member.mode & 0o6000, member.name)
                 self.assertTrue(not member.mode & 0o022 or member.name == "tmp", member.name)
 
-    def test_runs_as_nobody_on_a_read_only_root(self):
+    def test_runs_unprivileged_on_a_read_only_file_system(self):
         with tempfile.TemporaryDirectory() as root:
             os.chmod(root, 0o755)
             with tarfile.open(fileobj=io.BytesIO(self.layer)) as tar:
@@ -96,7 +96,7 @@ class Image(unittest.TestCase):
             else:
                 unshare, user = ["unshare", "--mount", "--map-root-user"], ""
                 if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode != 0:
-                    self.skipTest("neither root nor user namespaces here")
+                    self.skipTest("This test needs root or user namespaces.")
             done = subprocess.run([*unshare, "sh", "-c", script, "sh", root, program.path, user],
                                   capture_output=True, text=True, check=False)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)

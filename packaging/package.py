@@ -1,0 +1,153 @@
+#!/usr/bin/env python3
+"""Writes a Debian package and a relocatable archive of the programs that are already built.
+
+Both contain the same files. debhelper turns them into the Debian package, which depends on the shared libraries of
+the distribution that it is built on. The archive includes those libraries instead, except for the C library.
+"""
+
+import argparse
+import datetime
+import email.utils
+import hashlib
+import os
+import pathlib
+import platform
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+
+sys.dont_write_bytecode = True
+import help_text  # noqa: E402
+import image  # noqa: E402
+
+ROOT = image.ROOT
+PACKAGING = ROOT / "packaging"
+PROGRAMS = ["dohle-broker", "dohle-operator", "kubectl-dohle"]
+MAN_PAGE_FILES = {"dohle-broker": {
+    "/etc/dohle/server.properties": "The systemd unit dohle-broker.service reads this configuration.",
+    "/var/lib/dohle": "The service keeps its data in this directory. Removing the package does not delete it.",
+}}
+# The archive takes glibc from the user's system, because glibc must match the system's dynamic loader.
+GLIBC = re.compile(r"(ld-linux.*|lib(c|m|dl|rt|pthread|resolv))\.so")
+
+
+def run(*command, **options):
+    """Runs a command and returns its standard output. If the command fails, exits with all of its output."""
+    result = subprocess.run(command, capture_output=True, text=True, check=False, **options)
+    if result.returncode != 0:
+        raise SystemExit(f"{result.stdout}{result.stderr}{command[0]} failed with exit code {result.returncode}.")
+    return result.stdout
+
+
+def write(path, content, mode=0o644):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(content.encode() if isinstance(content, str) else content)
+    path.chmod(mode)
+
+
+def source_date():
+    """Returns the timestamp for all packaged files, so that packaging the same programs twice gives the same bytes."""
+    seconds = os.environ.get("SOURCE_DATE_EPOCH")
+    if not seconds and (ROOT / ".git").exists():
+        seconds = run("git", "-C", ROOT, "log", "-1", "--format=%ct")
+    return datetime.datetime.fromtimestamp(int(seconds or (ROOT / "CHANGELOG.md").stat().st_mtime), datetime.timezone.utc)
+
+
+def stage(binaries, tree, date):
+    """Writes the files that both packages contain to `tree`."""
+    for program in PROGRAMS:
+        write(tree / "bin" / program, image.stripped(binaries / program), 0o755)
+        text = help_text.Help(binaries / program)
+        related = [other for other in PROGRAMS if other != program]
+        write(tree / f"share/man/man1/{program}.1",
+              help_text.man_page(text, image.version(), date.date(), MAN_PAGE_FILES.get(program), related))
+        write(tree / f"share/bash-completion/completions/{program}", help_text.completion(text, "bash"))
+        write(tree / f"share/zsh/site-functions/_{program}", help_text.completion(text, "zsh"))
+        write(tree / f"share/fish/vendor_completions.d/{program}.fish", help_text.completion(text, "fish"))
+        if program == "kubectl-dohle":
+            write(tree / "bin/kubectl_complete-dohle", help_text.completion(text, "kubectl"), 0o755)
+            write(tree / "share/man/man1/kubectl_complete-dohle.1", ".so man1/kubectl-dohle.1\n")
+    for path, source in {
+        "etc/dohle/server.properties": "packaging/systemd/server.properties",
+        "lib/systemd/system/dohle-broker.service": "packaging/systemd/dohle-broker.service",
+        "lib/sysusers.d/dohle.conf": "packaging/systemd/dohle.sysusers",
+        "share/doc/dohle/CHANGELOG.md": "CHANGELOG.md",
+        "share/doc/dohle/installation.md": "docs/installation.md",
+        "share/doc/dohle/examples/quickstart.yaml": "manifests/samples/quickstart.yaml",
+    }.items():
+        write(tree / path, (ROOT / source).read_bytes())
+
+
+def build_deb(tree, date):
+    """Builds the Debian package from the staged files and returns its path."""
+    debian = tree / "debian"
+    shutil.copytree(PACKAGING / "debian", debian)
+    # debhelper chooses the directories for these files, which differ between distributions.
+    shutil.copy(tree / "lib/systemd/system/dohle-broker.service", debian / "dohle.dohle-broker.service")
+    shutil.copy(tree / "lib/sysusers.d/dohle.conf", debian / "dohle.sysusers")
+    system = platform.freedesktop_os_release()
+    version = f"{image.version()}+{system['ID']}{system.get('VERSION_ID', '')}"
+    maintainer = re.search(r"^Maintainer: (.*)", (debian / "control").read_text(), re.MULTILINE).group(1)
+    write(debian / "changelog", f"dohle ({version}) {system.get('VERSION_CODENAME', 'unstable')}; urgency=medium\n\n"
+          f"  * Release {image.version()}. See /usr/share/doc/dohle/CHANGELOG.md.gz.\n\n"
+          f" -- {maintainer}  {email.utils.format_datetime(date)}\n")
+    run("dpkg-buildpackage", "--build=binary", "--no-sign", "--no-pre-clean", cwd=tree)
+    return next(tree.parent.glob("*.deb"))
+
+
+def library_license(library):
+    """Returns the copyright file of the Debian package that provides `library`, or None if no package provides it."""
+    # dpkg may have recorded the path with or without /usr.
+    pattern = f"*/{library.parent.name}/{library.name}"
+    search = subprocess.run(["dpkg-query", "--search", pattern], capture_output=True, text=True, check=False)
+    path = pathlib.Path("/usr/share/doc", search.stdout.partition(":")[0], "copyright")
+    return path if path.exists() else None
+
+
+def build_archive(tree, date):
+    """Adds the shared libraries to the staged files, packs them, and returns the path of the archive."""
+    libraries = {}
+    for program in PROGRAMS:
+        binary = tree / "bin" / program
+        libraries.update({os.path.basename(path): file for path, file in image.libraries(binary).items()})
+        # Unlike DT_RUNPATH, DT_RPATH also applies to the libraries that other libraries load.
+        run("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib/dohle", binary)
+    for name, file in libraries.items():
+        if GLIBC.match(name):
+            continue
+        write(tree / "lib/dohle" / name, file.read_bytes())
+        if license_file := library_license(file):
+            write(tree / "share/doc/dohle/licenses" / license_file.parent.name, license_file.read_bytes())
+    write(tree / "share/doc/dohle/LICENSE", (ROOT / "LICENSE").read_bytes())
+    archive = tree.parent / f"{tree.name}.tar.gz"
+    run("tar", "--create", "--gzip", "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
+        f"--mtime=@{date.timestamp():.0f}", "--file", archive, "--directory", tree.parent, tree.name)
+    return archive
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--binaries", type=pathlib.Path, default=ROOT / "build/bin", help="the directory of the programs")
+    parser.add_argument("--output", type=pathlib.Path, default=ROOT / "build/package", help="the directory for the packages")
+    options = parser.parse_args()
+    os.umask(0o022)
+    date = source_date()
+    with tempfile.TemporaryDirectory() as directory:
+        tree = pathlib.Path(directory, f"dohle-{image.version()}-linux-{image.architecture()}")
+        stage(options.binaries, tree, date)
+        results = [build_deb(shutil.copytree(tree, tree.with_name("deb")), date), build_archive(tree, date)]
+        for outdated in options.output.glob("dohle[-_][0-9]*"):
+            outdated.unlink()
+        checksums = ""
+        for result in results:
+            content = result.read_bytes()
+            write(options.output / result.name, content)
+            checksums += f"{hashlib.sha256(content).hexdigest()}  {result.name}\n"
+            print(f"{os.path.relpath(options.output / result.name)}: {len(content) / 1e6:.1f} MB")
+        write(options.output / "SHA256SUMS", checksums)
+
+
+if __name__ == "__main__":
+    main()
