@@ -39,8 +39,8 @@ unit: build  ## builds and runs what ctest runs: unit tests, simulations, tests/
 chaos: deps-test deps-chaos build  ## real clusters in network namespaces: cuts, kills, full disks, wrong clocks; needs root (ARGS="-k deaf")
 	@tests/run chaos/ -- $(ARGS)
 
-e2e: deps-e2e image  ## runs Dohle on a real Kubernetes that it brings up itself; needs root (ARGS="--keep", "--only topic_")
-	@tests/e2e/run $(ARGS)
+e2e: deps-e2e image  ## runs Dohle on a real Kubernetes that it brings up itself; needs root (ARGS="--keep-lab", "-k topic_")
+	@tests/run e2e/ -- $(ARGS)
 
 bench: deps-test build  ## measures Dohle beside Apache Kafka and a bare loop (ARGS="--quick", "--only produce-100")
 	@tests/bench/run $(ARGS)

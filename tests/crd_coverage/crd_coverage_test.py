@@ -3,17 +3,10 @@
 
 import ast
 import pathlib
-import sys
 import unittest
-from unittest import mock
 
-sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-sys.path[:0] = [str(ROOT / "tests/support"), str(ROOT / "tests/e2e")]
-
-import scenarios as e2e  # noqa: E402
-
 CRD_FILES = {"Cluster": "clusters.dohle.dev.yaml", "Topic": "topics.dohle.dev.yaml"}
 
 
@@ -53,14 +46,6 @@ def scenarios_of(suite):
     return {f"{suite}:{name.removeprefix('test_')}" for name in functions if name.startswith("test_")}
 
 
-def e2e_scenarios():
-    """Returns the names of the scenarios of tests/e2e, by offering the modules a world that only records them."""
-    world = mock.MagicMock(lab=mock.Mock(nodes=["n1", "n2", "n3"]))
-    for module in e2e.MODULES:
-        module.scenarios(world)
-    return {call.args[0] for call in world.run.call_args_list}
-
-
 def read_entries():
     """Returns a list of (kind, field, scenarios) from fields.txt."""
     entries, kind = [], None
@@ -89,7 +74,7 @@ class CrdCoverageTest(unittest.TestCase):
         self.assertEqual([], sorted(listed - self.fields), "The CRDs do not have these fields. Remove them from tests/crd_coverage/fields.txt.")
 
     def test_every_named_scenario_exists(self):
-        existing = scenarios_of("local") | {f"e2e:{name}" for name in e2e_scenarios()}
+        existing = scenarios_of("local") | scenarios_of("e2e")
         named = {name for _, _, scenarios in self.entries for name in scenarios}
         self.assertEqual([], sorted(named - existing), "These scenarios do not exist. Correct them in tests/crd_coverage/fields.txt.")
 

@@ -4,9 +4,8 @@ import http.client
 import json
 import ssl
 
+from e2e import deadlines
 from harness.process import Failure
-
-import deadlines
 
 CORE = ("pods", "services", "persistentvolumeclaims", "configmaps", "serviceaccounts", "nodes", "namespaces")
 GROUPS = {
@@ -49,7 +48,7 @@ class Api:
 
     def _ask(self, path, parse=True):
         """Whoever polls asks again after a Failure: a server under load may take its time, or say no for a moment."""
-        connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=self._context, timeout=10 * deadlines.PATIENCE)
+        connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=self._context, timeout=deadlines.REQUEST)
         try:
             connection.request("GET", path)
             response = connection.getresponse()

@@ -1,24 +1,20 @@
-"""How long anything may take before a scenario gives up, in seconds. The one place for it.
+"""How long a test waits before it gives up, in seconds.
 
-They tell what hangs from what is slow: machines under load stretch them by DOHLE_E2E_PATIENCE=4. Figures are printed, and judged elsewhere
-(docs/performance.md).
+A deadline only detects a hang, so it is long enough for a heavily loaded machine. docs/performance.md has the real durations.
 """
 
-import os
-
-PATIENCE = float(os.environ.get("DOHLE_E2E_PATIENCE") or 1)
-
-HELM = 120 * PATIENCE  # an install, upgrade, test or uninstall, which wait for their pods
-CLUSTER_READY = 60 * PATIENCE  # from apply to the condition Ready
-TOPIC_READY = 20 * PATIENCE
-CHANGE_SEEN = 20 * PATIENCE  # a changed resource, on the broker
-DRIFT_MENDED = 40 * PATIENCE  # what somebody else changed on the broker is looked for from time to time only
-POD_BACK = 60 * PATIENCE  # from a kill to Ready, back-off of the kubelet included
-GONE = 60 * PATIENCE  # from delete until nothing is left
-METRICS_AGREE = 40 * PATIENCE  # the operator reads them from time to time
-KCAT = 30 * PATIENCE
-TAKE_OVER = 30 * PATIENCE  # the leader is killed or hangs, the other replica leads
-LED_AGAIN = 30 * PATIENCE  # every partition of a broker that is gone has another leader
-SCALED = 120 * PATIENCE  # brokers come, or are emptied and go
-ROLLED = 120 * PATIENCE  # three brokers, one after the other
-NODE_LOST = 120 * PATIENCE  # Kubernetes takes up to 40 s of it to give a Pod up
+HELM = 480  # Helm installs, upgrades, tests or uninstalls a release and waits for its Pods.
+CLUSTER_READY = 240  # A Cluster becomes Ready after it was applied.
+TOPIC_READY = 80
+CHANGE_SEEN = 80  # A change to a resource reaches the broker.
+DRIFT_MENDED = 160  # The operator's periodic check finds and reverts a change that was made on the broker.
+POD_BACK = 240  # A killed Pod is Ready again. This includes the kubelet's back-off.
+GONE = 240  # A deleted object and its dependents have disappeared.
+METRICS_AGREE = 160  # The operator's periodic scrape brings the status up to date.
+REQUEST = 40  # A server responds to one request.
+KCAT = 120
+TAKE_OVER = 120  # Another replica of the operator becomes the leader.
+LED_AGAIN = 120  # Every partition of a lost broker has another leader.
+SCALED = 480  # Brokers are added, or are drained and removed.
+ROLLED = 480  # Three brokers restart, one after another.
+NODE_LOST = 480  # A broker is recreated on another node. Kubernetes alone needs up to 40 s to give up the old Pod.

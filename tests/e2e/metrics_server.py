@@ -8,9 +8,8 @@ import ssl
 import threading
 import urllib.parse
 
+from e2e import deadlines
 from harness.scenario import eventually
-
-import deadlines
 
 _GROUP = "metrics.k8s.io/v1beta1"
 _NAME = "metrics-stand-in"

@@ -4,11 +4,9 @@ its own; and what its brokers and its status say."""
 import json
 import time
 
-import traffic
+from e2e import deadlines
+from e2e.world import ROOT, is_ready
 from harness.scenario import eventually
-from world import ROOT, is_ready
-
-import deadlines
 
 CLUSTER, TOPIC, PARTITIONS = "three-brokers", "ledger", 6
 PLACE = "replicated"  # the namespace
@@ -61,20 +59,10 @@ def in_sync(world):
     whole(world, range(3), deadlines.POD_BACK)
 
 
-# --- the ground
-
-def ground(world):
-    """The Cluster and its traffic, made by the first scenario that asks."""
-    if world.traffic is None:
-        form(world)
-        world.traffic = traffic.Traffic(world, world.bootstrap("external", CLUSTER, PLACE), TOPIC, PARTITIONS)
-    return world.traffic
-
+# --- The Cluster
 
 def form(world):
-    for node in world.lab.nodes:
-        world.kubectl("uncordon", node)
-    world.namespace(PLACE)
+    """Creates the Cluster and its Topic, and waits until all replicas are in sync."""
     cluster, topic = world.objects((SAMPLES / "three-brokers.yaml").read_text())
     cluster["spec"]["listeners"].append({"name": "external", "port": 9094, "type": "nodePort"})
     cluster["spec"].update({"rack": {"topologyKey": ZONE}, "healing": {"replaceAfterSeconds": KEEPS_S}, "upgrade": {"soakSeconds": 3600},
@@ -91,12 +79,3 @@ def form(world):
 def pods(world):
     """UIDs of the three brokers' Pods, by id."""
     return [world.broker_pod(CLUSTER, i, PLACE)["metadata"]["uid"] for i in range(3)]
-
-
-def run(world, bodies):
-    """Scenarios (name, body) that take three nodes."""
-    for name, body in bodies:
-        if len(world.lab.nodes) < 3:
-            world.skip(f"three_brokers_{name}", body, "there are fewer than three nodes")
-        else:
-            world.run(f"three_brokers_{name}", body)

@@ -3,11 +3,10 @@
 import re
 import time
 
+from e2e import deadlines
+from e2e.world import ROOT
 from harness import history
 from harness.scenario import check, eventually
-from world import ROOT
-
-import deadlines
 
 STREAM = ROOT / "tests/interop/clients/python/stream.py"
 RATE = 100  # records a second of each
@@ -15,20 +14,21 @@ NAMES = ("blue", "green")
 # What a commit may be told, as a client that tries again gets through: Kafka's retriable errors, and librdkafka's own.
 RETRIABLE = {"NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE", "COORDINATOR_LOAD_IN_PROGRESS", "REQUEST_TIMED_OUT", "NETWORK_EXCEPTION",
              "REBALANCE_IN_PROGRESS", "_TRANSPORT", "_TIMED_OUT", "_WAIT_COORD", "_TIMED_OUT_QUEUE"}
-if deadlines.PATIENCE > 1:  # on a slow machine a session of 6 s may run out while its coordinator moves
-    RETRIABLE |= {"UNKNOWN_MEMBER_ID", "ILLEGAL_GENERATION"}
+# A short session would expire whenever a loaded machine delays the move of a group coordinator.
+SESSION_TIMEOUT_MS = 30000
 
 
 class Traffic:
-    """librdkafka, with requests of 5 s and sessions of 6 s: by default it waits for a minute where a node is silent."""
+    """Runs librdkafka clients with a request timeout of 5 s, because by default they wait a minute for a silent node."""
 
     def __init__(self, world, bootstrap, topic, partitions):
-        self.world, self.topic, self.partitions = world, topic, partitions
-        self.streams = [history.Stream([world.python, STREAM], bootstrap, topic, partitions, name, world.directory / f"stream-{name}.log", rate=RATE,
+        self.world, self.bootstrap, self.topic, self.partitions = world, bootstrap, topic, partitions
+        self.ended = False
+        command = ["env", f"SESSION_TIMEOUT_MS={SESSION_TIMEOUT_MS}", world.python, STREAM]
+        self.streams = [history.Stream(command, bootstrap, topic, partitions, name, world.directory / f"stream-{name}.log", rate=RATE,
                                        group=f"readers.{name}", hasty=True) for name in NAMES]
         self._since_us = _now_us()
         self._known = {stream.name: 0 for stream in self.streams}  # errors that were judged
-        self.progress("at first")
 
     def progress(self, what, forgiven=frozenset()):
         """Everybody gets on, in every partition, and nobody was told anything since the last time but what a client gets over, and what is `forgiven`."""
@@ -47,11 +47,17 @@ class Traffic:
             self._known[stream.name] = len(told)
         check(not errors, f"clients were told: {errors[:5]}")
 
-    def end(self, read_all):
-        """read_all() gives {partition: [(offset, value)]}."""
+    def _read_partition(self, partition):
+        """Returns the (offset, value) of every record in the partition."""
+        out = self.world.kcat(self.bootstrap, "-C", "-t", self.topic, "-p", str(partition), "-o", "beginning", "-e", "-q", "-f", "%o %s\n")
+        return [(int(offset), value) for offset, value in (line.split(" ") for line in out.splitlines())]
+
+    def end(self):
+        """Stops the clients. Checks that every acknowledged record is stored once and in order, and that both groups have read it."""
+        self.ended = True
         for stream in self.streams:
             stream.drain(deadlines.POD_BACK)
-        logs = read_all()
+        logs = {partition: self._read_partition(partition) for partition in range(self.partitions)}
         places = {(p, o) for p, found in logs.items() for o, _ in found}
         for stream in self.streams:
             eventually(lambda s=stream: places <= s.positions_read(), f"group {stream.group} reads to the end", deadlines.POD_BACK, 0.5)

@@ -1,5 +1,6 @@
-"""What the scenarios get: a lab, its API, kubectl, helm and Kafka clients inside and outside of it."""
+"""Gives the tests access to a lab: its API, kubectl, helm, and Kafka clients inside and outside of Kubernetes."""
 
+import contextlib
 import ctypes
 import http.client
 import json
@@ -8,17 +9,19 @@ import pathlib
 import re
 import socket
 
-from api import Api
-from harness import packages, scenario
+import pytest
+
+from e2e import deadlines
+from e2e.api import Api
+from e2e.kube import lab as labs
+from harness import packages
 from harness.local_operator import ready as is_ready
 from harness.process import Child, Failure, run
 from harness.scenario import check, equal, eventually
-from kube import lab as labs
-
-import deadlines
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 HERE = pathlib.Path(__file__).resolve().parent
+CHART = ROOT / "charts/dohle"
 PLUGIN = ROOT / "build/bin/kubectl-dohle"
 OPERATOR_NAMESPACE = "dohle-system"
 NAMESPACE = "shop"  # where the quickstart runs that most scenarios share
@@ -31,49 +34,51 @@ VERSION = re.search(r"project\(dohle VERSION (\S+)", (ROOT / "CMakeLists.txt").r
 _CLONE_NEWNET = 0x40000000
 
 
+@contextlib.contextmanager
+def _network_of(pid):
+    """Moves the calling thread into the network namespace of a process until the context ends."""
+    def enter(namespace):
+        if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), _CLONE_NEWNET) != 0:
+            raise Failure(f"Cannot enter the network namespace {namespace.name}: {os.strerror(ctypes.get_errno())}")
+    with open("/proc/thread-self/ns/net") as original, open(f"/proc/{pid}/ns/net") as other:
+        enter(other)
+        try:
+            yield
+        finally:
+            enter(original)
+
+
 class World:
     """One lab and what was learnt about it. Everything raises Failure."""
 
-    def __init__(self, lab, parts, directory):
+    def __init__(self, lab, directory):
         self.lab = lab
-        self.parts = parts
-        self.directory = directory
-        self.report = scenario.Report()
+        self.directory = directory  # It holds temporary files and the logs of the clients.
         self.api = None
-        self.python = None  # the interpreter that has Kafka's clients
-        self.traffic = None  # of three_brokers.py
+        self.python = None  # This interpreter has the Kafka clients.
         self._client_pod_made = False
 
-    # --- running scenarios
-
-    def run(self, name, body, needed=False):
-        """A scenario. Those that others need (`needed`) run with --only too."""
-        if not needed and self.parts and not any(part in name for part in self.parts):
-            return
-        if not self.report.run(name, lambda: body(self)):
-            self.show_state()
-
-    def skip(self, name, _body, reason):
-        """A scenario that the product doesn't pass yet: told in each run."""
-        if not self.parts or any(part in name for part in self.parts):
-            self.report.skip(name, reason)
-
     def note(self, text):
-        print(f"      {text}", flush=True)
+        """Prints a measurement. pytest shows it if the test fails, or with the option -s."""
+        print(text, flush=True)
 
-    def show_state(self):
-        """After a failure: what one would look at first."""
-        if self.api is None or not self.api.is_up():
-            return
-        for what in (["get", "clusters.dohle.dev,topics.dohle.dev,pods,pvc", "-A", "-o", "wide"],
-                     ["logs", "-n", OPERATOR_NAMESPACE, "-l", "app.kubernetes.io/name=dohle-operator", "--tail=20", "--prefix"]):
-            _, out, err = self.kubectl(*what, check=False)
-            print("\n".join("    | " + line for line in (out + err).splitlines()), flush=True)
+    def describe_failure(self):
+        """Returns the objects and the operator's latest log lines, for the report of a failed test."""
+        text = f"The logs of the clients and of Kubernetes are kept in {self.directory}.\n"
+        if self.api is not None and self.api.is_up():
+            for arguments in (["get", "clusters.dohle.dev,topics.dohle.dev,pods,pvc", "-A", "-o", "wide"],
+                              ["logs", "-n", OPERATOR_NAMESPACE, "-l", "app.kubernetes.io/name=dohle-operator", "--tail=20", "--prefix"]):
+                text += "".join(self.kubectl(*arguments, check=False)[1:])
+        return text
 
     # --- the lab
 
-    def start(self, nodes, archives):
-        # What comes from outside comes now: the lab's network ends at its nodes.
+    @contextlib.contextmanager
+    def started(self, nodes, archives):
+        """Starts the lab unless it is running, and imports the image archives.
+
+        Within the context, the calling thread and everything that it starts are in the lab's network. They can reach
+        the addresses of nodes and Pods, but no package registry."""
         self.python = packages.python_venv(ROOT / "tests/interop/clients/python/requirements.txt")
         images = [*archives, client_image()]
         if self.lab.is_up():
@@ -81,22 +86,28 @@ class World:
                 self.lab.import_image(archive)
         else:
             self.lab.up(nodes, images=images)
-        self.enter()
-        # What the other scenarios make stays on the first two: the others are for those that lose a node.
-        for node in self.lab.nodes[2:]:
-            self.kubectl("cordon", node)
+        with pytest.MonkeyPatch.context() as environment, _network_of(self.lab.first_pid()):
+            environment.setenv("KUBECONFIG", str(self.lab.kubeconfig))
+            # kubectl finds its plugins on the PATH.
+            environment.setenv("PATH", f"{labs.programs()}:{PLUGIN.parent}", prepend=":")
+            for name in ("KUBECACHEDIR", "HELM_CACHE_HOME", "HELM_CONFIG_HOME", "HELM_DATA_HOME"):
+                environment.setenv(name, str(self.directory))
+            self.api = Api(self.lab.state / "pki")
+            self.cordon_spare_nodes()
+            try:
+                yield
+            finally:
+                self.api = None
 
-    def enter(self):
-        """This process and all that it starts from now on are in the lab's network: node and pod addresses are reachable."""
-        programs = labs.programs()
-        with open(f"/proc/{self.lab.first_pid()}/ns/net") as namespace:
-            if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), _CLONE_NEWNET) != 0:
-                raise Failure(f"setns: {os.strerror(ctypes.get_errno())}")
-        os.environ["KUBECONFIG"] = str(self.lab.kubeconfig)
-        # kubectl finds its plugins in the PATH.
-        os.environ["PATH"] = f"{programs}:{PLUGIN.parent}:{os.environ['PATH']}"
-        os.environ["HELM_CACHE_HOME"] = os.environ["HELM_CONFIG_HOME"] = os.environ["HELM_DATA_HOME"] = str(self.directory)
-        self.api = Api(self.lab.state / "pki")
+    def cordon_spare_nodes(self):
+        """Keeps new Pods on the first two nodes, so that a test can switch off another node without harming shared Pods."""
+        if spare := self.lab.nodes[2:]:
+            self.kubectl("cordon", *spare)
+
+    def uncordon_all_nodes(self):
+        """Returns once every node accepts Pods. Kubernetes removes the taint of a cordoned node asynchronously."""
+        self.kubectl("uncordon", *self.lab.nodes)
+        eventually(lambda: not any(node["spec"].get("taints") for node in self.api.list("nodes")), "no node has a taint", deadlines.CHANGE_SEEN)
 
     # --- kubectl and helm
 
@@ -112,7 +123,9 @@ class World:
 
     def apply(self, objects, namespace=NAMESPACE, check=True):
         """Applies objects (dicts, or YAML as text); returns (exit code, what kubectl said)."""
-        text = objects if isinstance(objects, str) else json.dumps({"apiVersion": "v1", "kind": "List", "items": objects})
+        # The objects are separate documents, because kubectl validates a List on the client. For that it requests the whole
+        # OpenAPI document, which a loaded API server may not produce within kubectl's timeout.
+        text = objects if isinstance(objects, str) else "".join(f"---\n{json.dumps(item)}\n" for item in objects)
         code, out, err = self.kubectl("apply", "--server-side", "--field-manager=e2e", "-n", namespace, "-f", "-",
                                       stdin=text, check=check)
         return code, out + err
@@ -138,12 +151,16 @@ class World:
 
     def delete(self, kind, name, namespace=NAMESPACE, wait=True):
         self.kubectl("delete", kind if "." in kind or kind in ("pod", "pvc", "service", "namespace") else f"{kind}.dohle.dev", name,
-                     "-n", namespace, f"--wait={str(wait).lower()}", f"--timeout={int(deadlines.GONE)}s",
+                     "-n", namespace, f"--wait={str(wait).lower()}", f"--timeout={deadlines.GONE}s",
                      timeout_s=deadlines.GONE + 10)
 
     def namespace(self, name):
+        """Creates a namespace unless it exists, and returns once Pods can be created in it."""
+        eventually(lambda: not (self.api.get("namespaces", name) or {}).get("metadata", {}).get("deletionTimestamp"),
+                   f"the earlier namespace {name} is gone", deadlines.GONE)
         self.apply([{"apiVersion": "v1", "kind": "Namespace",
                      "metadata": {"name": name, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}])
+        eventually(lambda: self.api.get("serviceaccounts", "default", name), f"the namespace {name} has a service account", deadlines.CHANGE_SEEN)
 
     def leave(self, namespace):
         """Deletes a namespace that no scenario needs any more, without waiting for it."""
@@ -201,7 +218,7 @@ class World:
 
     def scrape(self, address, port=9404):
         """/metrics as {name: {frozenset of labels: value}}."""
-        connection = http.client.HTTPConnection(address, port, timeout=10 * deadlines.PATIENCE)
+        connection = http.client.HTTPConnection(address, port, timeout=deadlines.REQUEST)
         try:
             connection.request("GET", "/metrics")
             response = connection.getresponse()
@@ -214,6 +231,13 @@ class World:
         return samples(text)
 
     # --- the operator
+
+    def scale_operator(self, replicas):
+        """Upgrades the release to this number of replicas, and waits until exactly these are ready."""
+        self.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--set", f"replicas={replicas}", "--wait",
+                  "--timeout", f"{deadlines.HELM}s")
+        eventually(lambda: [pod_ready(pod) for pod in self.operator_pods()] == [True] * replicas,
+                   f"{replicas} replicas of the operator are ready", deadlines.POD_BACK)
 
     def operator_pods(self):
         return [p for p in self.api.list("pods", OPERATOR_NAMESPACE, OPERATOR_SELECTOR)
@@ -233,6 +257,7 @@ class World:
     def inside(self, script, stdin=None):
         """Output of a shell script in a pod that has kcat; namespace NAMESPACE."""
         if not self._client_pod_made:
+            self.namespace(NAMESPACE)
             self.apply([client_pod()])
             self.until("pods", "client", pod_ready, "Ready", deadlines.POD_BACK)
             self._client_pod_made = True
@@ -302,7 +327,7 @@ def cluster(name, **spec):
 def client_pod():
     restricted = {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True, "capabilities": {"drop": ["ALL"]}}
     return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "client"}, "spec": {
-        "terminationGracePeriodSeconds": 0, "automountServiceAccountToken": False,
+        "terminationGracePeriodSeconds": 0, "automountServiceAccountToken": False, "nodeSelector": {"kubernetes.io/hostname": "n1"},
         "securityContext": {"runAsNonRoot": True, "runAsUser": 65534, "seccompProfile": {"type": "RuntimeDefault"}},
         "containers": [{"name": "client", "image": CLIENT_IMAGE, "imagePullPolicy": "Never",
                         "command": ["sh", "-c", "trap exit TERM; while :; do wait; tail -f /dev/null; done"],

@@ -4,6 +4,7 @@ The lab lives in a network, a mount and a pid namespace, so its ports, addresses
 the machine's, and all of it ends with one process. What remains outside: a directory of state, and control groups.
 """
 
+import contextlib
 import fcntl
 import os
 import pathlib
@@ -41,22 +42,27 @@ exec "$pause"
 
 
 def programs():
-    """The folder with hyperkube, kubectl, helm, pause and the base images; built at the first need and when they change."""
-    sources = [*sorted((HERE / "hyperkube").iterdir()), *sorted((HERE / "images").glob("*.*"))]
-    key = "".join(f.read_text() for f in sources)
-    return packages.made_once("kubelab", key, _build)
+    """Returns the directory that holds the Kubernetes programs, helm, pause and the base images.
+
+    The first call installs them, and so does the first call after a change to packages.txt or images/."""
+    sources = [HERE / "packages.txt", *sorted((HERE / "images").glob("*.*"))]
+    return packages.made_once("kubelab", "".join(source.read_text() for source in sources), _install) / "conda/bin"
 
 
-def _build(directory):
-    print("building Kubernetes (some minutes, once)", flush=True)
-    # Caches of their own, deleted afterwards: they are 4 GB. DOHLE_KUBELAB_GO_CACHE names others that stay.
-    kept = os.environ.get("DOHLE_KUBELAB_GO_CACHE")
-    with tempfile.TemporaryDirectory(dir=packages.CACHE, prefix="kubelab-go-") as temporary:
-        caches = pathlib.Path(kept or temporary)
-        environment = {**os.environ, "GO": packages.go(), "OUT": f"{directory}/", "GOMODCACHE": f"{caches}/mod",
-                       "GOCACHE": f"{caches}/build", "GOTOOLCHAIN": "local"}
-        run(["nice", "-n", "10", HERE / "hyperkube/build.sh"], timeout_s=4 * 3600, env=environment)
-    (directory / "kubectl").symlink_to("hyperkube")
+def _install(directory):
+    if not shutil.which("micromamba"):
+        raise Failure("Cannot install Kubernetes and Helm, because micromamba is missing: download that single program as the chapter "
+                      '"Micromamba Installation" of the Mamba documentation describes, and put it on the PATH.')
+    print("Installing Kubernetes and Helm from conda-forge.", file=sys.stderr, flush=True)
+    # The package cache is temporary, so that deleting Dohle's cache directory frees all the space.
+    with tempfile.TemporaryDirectory(dir=directory) as cache:
+        run(["micromamba", "create", "--yes", "--quiet", "--root-prefix", cache, "--prefix", directory / "conda",
+             "--override-channels", "--channel", "conda-forge", "--file", HERE / "packages.txt"],
+            timeout_s=1800, env={**os.environ, "CONDA_PKGS_DIRS": f"{cache}/pkgs", "MAMBA_REGISTER_ENVS": "false"})
+    _make_base_images(directory / "conda/bin")
+
+
+def _make_base_images(directory):
     run(["musl-gcc", "-static", "-Os", "-s", "-o", directory / "pause", HERE / "images/pause.c"])
     image(directory / "pause.tar", "localhost/kubelab/pause:1", f"{directory}/pause:/pause", "--entrypoint", '["/pause"]')
     busybox = packages.command("busybox", "busybox-static")
@@ -78,7 +84,6 @@ class Lab:
         self.state = packages.CACHE / "kubelab" / name
         self.kubeconfig = self.state / "conf/admin.kubeconfig"
         self.control_group = f"kubelab-{name}"
-        self._lock = None
 
     @property
     def nodes(self):
@@ -98,7 +103,7 @@ class Lab:
                 archive, self.state / f"images/{i}.tar")
         self._enter_namespaces(binaries)
         environment = {**os.environ, "BIN": str(binaries), "STATE": str(self.state), "RUN": RUN, "NODES": str(nodes),
-                       "CGROUP": self.control_group}
+                       "CGROUP": self.control_group, "PYTHON": sys.executable}
         done = subprocess.run(self._inside("mnp") + [str(HERE / "up.sh"), mode], env=environment, stdin=subprocess.DEVNULL,
                               check=False)
         if done.returncode != 0:
@@ -117,7 +122,7 @@ class Lab:
             children = pathlib.Path(f"/proc/{holder.pid}/task/{holder.pid}/children").read_text().split()
             return children and _is(children[0], str(binaries / "pause")) and children[0]
 
-        pid = eventually(first_process, "the lab's namespaces", interval_s=0.01)
+        pid = eventually(first_process, "the lab's namespaces", timeout_s=120, interval_s=0.01)
         if pid == "none":
             raise Failure(f"no namespaces for the lab: {(self.state / 'logs/namespaces.log').read_text()}")
         (self.state / "pid").write_text(pid)
@@ -196,8 +201,8 @@ class Lab:
         pid = self._pid()
         if pid is not None:
             os.kill(int(pid), signal.SIGKILL)  # the first process of a pid namespace takes all others along
-            eventually(lambda: not pathlib.Path(f"/proc/{pid}").exists() or _is_zombie(pid), "the lab's end", timeout_s=60)
-        eventually(self._without_control_groups, "the lab's control groups are empty")
+            eventually(lambda: not pathlib.Path(f"/proc/{pid}").exists() or _is_zombie(pid), "the lab's end", timeout_s=120)
+        eventually(self._without_control_groups, "the lab's control groups are empty", timeout_s=120)
         shutil.rmtree(self.state, ignore_errors=True)
 
     def _without_control_groups(self):
@@ -211,11 +216,13 @@ class Lab:
                     raise Failure(str(error)) from None
         return True
 
-    def reserve(self):
-        """Waits until no other process has reserved the lab of this name; for as long as this process lives."""
-        (packages.CACHE / "kubelab").mkdir(parents=True, exist_ok=True)
-        self._lock = open(packages.CACHE / f"kubelab/{self.name}.lock", "w")
-        fcntl.flock(self._lock, fcntl.LOCK_EX)
+    @contextlib.contextmanager
+    def reserved(self):
+        """Waits until no other process uses the lab of this name, and keeps other processes waiting until the context ends."""
+        self.state.parent.mkdir(parents=True, exist_ok=True)
+        with open(self.state.parent / f"{self.name}.lock", "w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            yield
 
 
 def _same_device(a, b):

@@ -7,19 +7,19 @@
 # Runs inside the namespaces that lab.py made (network, mounts, pids), so ports, addresses, packet filters and mounts are
 # the lab's own and vanish with it. From the environment: BIN (programs and base images), STATE (the lab's directory),
 # RUN, NODES (1 to 9 kubelets, each with its containerd, pod network, bridge and control group), CGROUP.
+# PYTHON is the interpreter for the volume provisioner.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=component.sh
 . "$here/component.sh"
 mode=$1
-hyperkube=$BIN/hyperkube
 data=$STATE/data logs=$STATE/logs pki=$STATE/pki conf=$STATE/conf
 host_bridge=kubelab-n api_ip=10.245.0.254 # node addresses 10.245.0.1 and on live on this bridge
 pods=10.244 services=10.96.0.0/16 balancers=10.97.0.0/24 service_api=10.96.0.1 service_dns=10.96.0.10
 api=https://127.0.0.1:6443
 mkdir -p "$data/volumes" "$RUN" "$logs" "$pki" "$conf"
 
-kubectl() { "$hyperkube" kubectl --kubeconfig="$conf/admin.kubeconfig" "$@"; }
+kubectl() { "$BIN/kubectl" --kubeconfig="$conf/admin.kubeconfig" "$@"; }
 
 # --- certificates and kubeconfigs
 
@@ -127,6 +127,7 @@ TOML
 
 import_images() { # NUMBER
   local tar
+  wait_for 300 "containerd of n$1 serves" ctr --address "$RUN/n$1/containerd.sock" version
   for tar in "$BIN"/*.tar "$STATE"/images/*.tar; do
     [[ ! -f $tar ]] || ctr --address "$RUN/n$1/containerd.sock" -n k8s.io images import "$tar" >>"$logs/images.log" 2>&1
   done
@@ -169,7 +170,7 @@ evictionHard: {memory.available: 100Mi, nodefs.available: 1%, imagefs.available:
 imageGCHighThresholdPercent: 100
 imageGCLowThresholdPercent: 99
 YAML
-  start "kubelet-$n" "$hyperkube" kubelet --config="$conf/$n/kubelet.yaml" --kubeconfig="$conf/kubelet-$n.kubeconfig" \
+  start "kubelet-$n" "$BIN/kubelet" --config="$conf/$n/kubelet.yaml" --kubeconfig="$conf/kubelet-$n.kubeconfig" \
     --hostname-override="$n" --node-ip="10.245.0.$i" --node-labels="topology.kubernetes.io/zone=zone-$n" --root-dir="$data/$n/kubelet" --cert-dir="$data/$n/kubelet-pki" --v=2
 }
 
@@ -186,18 +187,18 @@ oomScoreAdj: 0
 conntrack: {maxPerCore: 0, min: 0, tcpEstablishedTimeout: 0s, tcpCloseWaitTimeout: 0s}
 iptables: {minSyncPeriod: 100ms, syncPeriod: 30s}
 YAML
-  start kube-proxy "$hyperkube" kube-proxy --config="$conf/kube-proxy.yaml" --v=1
+  start kube-proxy "$BIN/kube-proxy" --config="$conf/kube-proxy.yaml" --v=1
 }
 
 # --- control plane
 
 start_api_server() {
-  start etcd "$hyperkube" etcd --unsafe-no-fsync --name n --data-dir "$data/etcd" \
+  start etcd "$BIN/etcd" --unsafe-no-fsync --name n --data-dir "$data/etcd" \
     --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379 \
     --listen-peer-urls http://127.0.0.1:2380 --initial-advertise-peer-urls http://127.0.0.1:2380 \
     --initial-cluster n=http://127.0.0.1:2380
   # The API server retries until etcd answers, so they start together.
-  start kube-apiserver "$hyperkube" kube-apiserver \
+  start kube-apiserver "$BIN/kube-apiserver" \
     --etcd-servers=http://127.0.0.1:2379 \
     --bind-address=0.0.0.0 --secure-port=6443 --advertise-address="$api_ip" \
     --tls-cert-file="$pki/apiserver.crt" --tls-private-key-file="$pki/apiserver.key" --client-ca-file="$pki/ca.crt" \
@@ -216,14 +217,14 @@ start_api_server() {
 
 start_controllers() {
   local manager=$conf/kube-controller-manager.kubeconfig scheduler=$conf/kube-scheduler.kubeconfig
-  start kube-controller-manager "$hyperkube" kube-controller-manager \
+  start kube-controller-manager "$BIN/kube-controller-manager" \
     --kubeconfig="$manager" --leader-elect=false --bind-address=127.0.0.1 \
     --authentication-kubeconfig="$manager" --authorization-kubeconfig="$manager" \
     --service-account-private-key-file="$pki/sa.key" --root-ca-file="$pki/ca.crt" --use-service-account-credentials=true \
     --cluster-signing-cert-file="$pki/ca.crt" --cluster-signing-key-file="$pki/ca.key" \
     --allocate-node-cidrs=false --service-cluster-ip-range="$services" --pvclaimbinder-sync-period=2s \
     --node-monitor-period=2s --node-monitor-grace-period=16s --horizontal-pod-autoscaler-sync-period=2s --v=1
-  start kube-scheduler "$hyperkube" kube-scheduler \
+  start kube-scheduler "$BIN/kube-scheduler" \
     --kubeconfig="$scheduler" --leader-elect=false --bind-address=127.0.0.1 \
     --authentication-kubeconfig="$scheduler" --authorization-kubeconfig="$scheduler" --v=1
 }
@@ -251,25 +252,29 @@ main() {
     for i in $(seq "$NODES"); do start_containerd "$i"; done
   fi
   start_api_server
-  wait_for 90 "kube-apiserver is ready" api_ready
+  local imports=() # The nodes import their images while the API server starts.
+  for i in $(seq "$NODES"); do
+    import_images "$i" &
+    imports[i]=$!
+  done
+  wait_for 300 "kube-apiserver is ready" api_ready
   start_controllers
   if [[ $mode == all ]]; then
     for i in $(seq "$NODES"); do
-      wait_for 30 "containerd of n$i serves" ctr --address "$RUN/n$i/containerd.sock" version
-      import_images "$i"
+      wait "${imports[i]}"
       start_kubelet "$i"
     done
     start_kube_proxy
   fi
-  wait_for 60 "kube-controller-manager is healthy" curl -fsSk https://127.0.0.1:10257/healthz
-  wait_for 60 "kube-scheduler is healthy" curl -fsSk https://127.0.0.1:10259/healthz
-  wait_for 60 "there is a default service account" kubectl -n default get serviceaccount default
+  wait_for 300 "kube-controller-manager is healthy" curl -fsSk https://127.0.0.1:10257/healthz
+  wait_for 300 "kube-scheduler is healthy" curl -fsSk https://127.0.0.1:10259/healthz
+  wait_for 300 "there is a default service account" kubectl -n default get serviceaccount default
   if [[ $mode == all ]]; then
-    wait_for 120 "$NODES node(s) ready" nodes_ready
-    sed "s,@HYPERKUBE@,$hyperkube," "$here/manifests/dns.yaml" |
+    wait_for 300 "$NODES node(s) ready" nodes_ready
+    sed "s,@COREDNS@,$BIN/coredns," "$here/manifests/dns.yaml" |
       kubectl apply -f - -f "$here/manifests/storage.yaml" >"$logs/apply.log"
-    start local-provisioner "$hyperkube" local-provisioner "$conf/admin.kubeconfig" "$data/volumes"
-    wait_for 60 "DNS is ready" kubectl -n kube-system rollout status deploy/coredns --timeout=5s
+    start local-provisioner "$PYTHON" "$here/provisioner.py" "$api" "$pki" "$data/volumes"
+    wait_for 300 "DNS is ready" kubectl -n kube-system rollout status deploy/coredns --timeout=5s
   fi
   all_alive
   say "up"

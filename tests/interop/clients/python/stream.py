@@ -1,5 +1,6 @@
 """The stream for librdkafka (confluent-kafka), with default settings but acks=all: see ../README.md, «Streams»."""
 
+import os
 import sys
 import threading
 import time
@@ -10,7 +11,7 @@ BOOTSTRAP, TOPIC, PARTITIONS, NAME, RATE, GROUP, KIND, PATIENCE = sys.argv[1:]
 HASTY = PATIENCE == "hasty"
 REQUESTS = {"socket.timeout.ms": 5000, "socket.connection.setup.timeout.ms": 5000, "reconnect.backoff.max.ms": 1000,
             "topic.metadata.refresh.interval.ms": 3000} if HASTY else {}
-SESSION = {"session.timeout.ms": 6000, "heartbeat.interval.ms": 1000} if HASTY else {}
+SESSION = {"session.timeout.ms": os.environ.get("SESSION_TIMEOUT_MS", 6000), "heartbeat.interval.ms": 1000} if HASTY else {}
 MOST_OPEN = 20_000  # what waits for a leader is bounded: the history is checked record by record
 
 draining, ending = threading.Event(), threading.Event()

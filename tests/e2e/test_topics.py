@@ -2,15 +2,18 @@
 
 import re
 
+import pytest
+
+from e2e import deadlines
+from e2e.world import NAMESPACE, condition, topic
 from harness import packages
 from harness.numbered_producer import NumberedProducer
 from harness.scenario import check, contains, equal, eventually
-from world import NAMESPACE, condition, topic
 
-import deadlines
+pytestmark = pytest.mark.usefixtures("quickstart")
 
 
-def partitions_grow(world):
+def test_topic_partitions_grow(world):
     world.topic("growing", partitions=2)
     world.produce("growing", range(20))
     world.patch("topic", "growing", {"partitions": 5})
@@ -19,7 +22,7 @@ def partitions_grow(world):
     equal(20, len(world.consume("growing")), "records that were there before")
 
 
-def grows_under_load(world):
+def test_topic_grows_under_load(world):
     """A burst asks for more partitions, which its producer then uses; each record is there once."""
     world.topic("bursting", partitions=2, autoscaling={"maxPartitions": 8, "targetBytesPerSecondPerPartition": "200k", "keyOrder": "Relaxed"})
     # What makes a producer find new partitions within seconds: docs/operator.md.
@@ -40,7 +43,7 @@ def grows_under_load(world):
     world.delete("topic", "bursting")
 
 
-def refused(world):
+def test_topic_shrinking_is_refused(world):
     """What the API server refuses at once, with a sentence that says what to do."""
     world.topic("firm", partitions=3, topicName="Firm_Name")
     for spec, words in (({"partitions": 2}, "can't become fewer"), ({"topicName": "Other"}, "topicName can't be changed"),
@@ -58,7 +61,7 @@ def refused(world):
     equal(3, world.partitions("Firm_Name"), "partitions after all that")
 
 
-def config_changes(world):
+def test_topic_config_changes(world):
     world.topic("tuned", config={"retention.ms": "3600000"})
     equal({"retention.ms": "3600000"}, world.admin("describe", "tuned"), "at first")
     pod = world.broker_pod()
@@ -70,7 +73,7 @@ def config_changes(world):
     equal(pod["metadata"]["uid"], world.broker_pod()["metadata"]["uid"], "the broker's pod")
 
 
-def bad_config(world):
+def test_topic_bad_config(world):
     """What CEL can't see: a condition that names the key, and the topic is made once it is put right."""
     world.apply([topic("wrong", config={"retention.ms": "soon"})])
 
@@ -82,7 +85,7 @@ def bad_config(world):
     world.ready("topics", "wrong", deadlines.TOPIC_READY)
 
 
-def deleted_and_made_again(world):
+def test_topic_deleted_and_made_again(world):
     first = world.topic("again", partitions=2)
     world.produce("again", range(10))
     world.delete("topic", "again")
@@ -92,7 +95,7 @@ def deleted_and_made_again(world):
     equal([], world.consume("again"), "records of the new one")
 
 
-def retained(world):
+def test_topic_retained(world):
     world.topic("kept", deletionPolicy="Retain")
     world.produce("kept", range(10))
     world.delete("topic", "kept")
@@ -101,7 +104,7 @@ def retained(world):
     equal(10, len(world.consume("kept")), "records after it was adopted")
 
 
-def refuses_to_adopt(world):
+def test_topic_refuses_to_adopt(world):
     world.topic("foreign", deletionPolicy="Retain", partitions=2)
     world.delete("topic", "foreign")
     world.apply([topic("foreign", partitions=4, adoptionPolicy="Refuse")])
@@ -111,7 +114,7 @@ def refuses_to_adopt(world):
     equal(2, world.partitions("foreign"), "partitions after its resource is gone")
 
 
-def second_resource(world):
+def test_topic_second_resource(world):
     """Two resources for one topic: the older one has it, and deleting the other harms nothing."""
     world.topic("mine", partitions=2)
     world.apply([topic("mine-too", topicName="mine", partitions=9)])
@@ -121,7 +124,7 @@ def second_resource(world):
     equal(2, world.partitions("mine"), "partitions")
 
 
-def drift(world):
+def test_topic_drift(world):
     """What somebody changes behind the operator's back is mended, with an event."""
     world.topic("drifting", config={"retention.ms": "3600000"})
     world.admin("configure", "drifting", "retention.ms", "1000000")
@@ -134,7 +137,7 @@ def drift(world):
     equal(1, world.partitions("drifting"), "partitions")
 
 
-def before_its_cluster(world):
+def test_topic_before_its_cluster(world):
     """A Topic whose Cluster isn't there waits, and can be deleted all the same."""
     world.apply([topic("early", cluster="nowhere")])
     told = world.until("topics", "early", lambda t: condition(t, "Ready"), "a condition", deadlines.TOPIC_READY)
@@ -143,7 +146,7 @@ def before_its_cluster(world):
     world.delete("topic", "early")
 
 
-def many(world):
+def test_topic_many(world):
     """A hundred at once: in batches, and gone again."""
     world.apply([topic(f"many-{i:03}") for i in range(100)])
     eventually(lambda: _ready_count(world) == 100, "100 topics are Ready", deadlines.TOPIC_READY)
@@ -154,18 +157,3 @@ def many(world):
 def _ready_count(world):
     return sum(t["metadata"]["name"].startswith("many-") and (condition(t, "Ready") or {}).get("status") == "True"
                for t in world.api.list("topics", NAMESPACE))
-
-
-def scenarios(world):
-    world.run("topic_partitions_grow", partitions_grow)
-    world.run("topic_grows_under_load", grows_under_load)
-    world.run("topic_shrinking_is_refused", refused)
-    world.run("topic_config_changes", config_changes)
-    world.run("topic_bad_config", bad_config)
-    world.run("topic_deleted_and_made_again", deleted_and_made_again)
-    world.run("topic_retained", retained)
-    world.run("topic_refuses_to_adopt", refuses_to_adopt)
-    world.run("topic_second_resource", second_resource)
-    world.run("topic_drift", drift)
-    world.run("topic_before_its_cluster", before_its_cluster)
-    world.run("topic_many", many)

@@ -2,15 +2,18 @@
 
 import json
 
-from harness.scenario import check, contains, equal, eventually
-from world import NAMESPACE, OPERATOR_NAMESPACE, RELEASE, ROOT, cluster, condition, is_ready, topic
+import pytest
 
-import deadlines
+from e2e import deadlines
+from e2e.world import CHART, NAMESPACE, OPERATOR_NAMESPACE, RELEASE, ROOT, cluster, condition, is_ready, topic
+from harness.scenario import check, contains, equal, eventually
+
+pytestmark = pytest.mark.usefixtures("operator")
 
 BALANCERS = "10.97.0"  # what up.sh has a route for
 
 
-def drift(world):
+def test_cluster_drift(world, quickstart):
     """What belongs to the Cluster comes back, what doesn't is left alone."""
     world.apply([{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "somebodys", "labels": {"dohle.dev/cluster": "quickstart"}}}])
     before = world.api.get("services", "quickstart-bootstrap", NAMESPACE)["metadata"]["uid"]
@@ -26,14 +29,14 @@ def drift(world):
     check(world.api.get("configmaps", "somebodys", NAMESPACE), "what isn't the operator's was deleted")
 
 
-def paused(world):
+def test_cluster_paused(world, quickstart):
     world.patch("cluster", "quickstart", {"paused": True})
     world.until("clusters", "quickstart", lambda c: c["status"].get("phase") == "Paused", "phase Paused", deadlines.CHANGE_SEEN)
     world.patch("cluster", "quickstart", {"paused": False})
     world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
 
 
-def config_without_a_restart(world):
+def test_cluster_config_without_a_restart(world, quickstart):
     """What the broker can change while it runs doesn't cost its connections."""
     pod = world.broker_pod()
     world.patch("cluster", "quickstart", {"config": {"log.retention.ms": "3600000"}})
@@ -42,14 +45,14 @@ def config_without_a_restart(world):
     equal(pod["metadata"]["uid"], world.broker_pod()["metadata"]["uid"], "the broker's pod")
 
 
-def config_with_a_restart(world):
+def test_cluster_config_with_a_restart(world, quickstart):
     pod = world.broker_pod()
     world.patch("cluster", "quickstart", {"config": {"queued.max.requests": "400", "log.retention.ms": None}})
     world.broker_ready(unlike=pod)
     world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
 
 
-def deleted_with_retain(world):
+def test_cluster_deleted_with_retain(world):
     """It comes back with its identity and its data."""
     name = "retained"
     world.namespace(name)
@@ -72,7 +75,7 @@ def deleted_with_retain(world):
     world.leave(name)
 
 
-def deleted_with_delete(world):
+def test_cluster_deleted_with_delete(world):
     name = "discarded"
     world.namespace(name)
     volumes = {"volumes": [{"name": "data", "size": "1Gi"}, {"name": "more", "size": "1Gi"}], "deletionPolicy": "Delete"}
@@ -84,7 +87,7 @@ def deleted_with_delete(world):
     world.leave(name)
 
 
-def namespace_with_everything(world):
+def test_cluster_namespace_deleted(world):
     """A namespace with a Cluster and Topics in it can be deleted just so."""
     name = "leaving"
     world.namespace(name)
@@ -93,7 +96,7 @@ def namespace_with_everything(world):
     world.delete("namespace", name, name)
 
 
-def cluster_chart(world):
+def test_cluster_by_chart(world):
     name = "by-chart"
     world.namespace(name)
     world.helm("install", "books", ROOT / "charts/dohle-cluster", "-n", name, "--set", "topics.orders.partitions=3",
@@ -101,13 +104,13 @@ def cluster_chart(world):
     world.ready("clusters", "books", deadlines.CLUSTER_READY, name)
     for topic_name in ("orders", "audit"):
         world.ready("topics", topic_name, deadlines.TOPIC_READY, name)
-    contains(world.helm("test", "books", "-n", name, "--timeout", f"{int(deadlines.HELM)}s"), "Succeeded", "helm test")
-    world.helm("uninstall", "books", "-n", name, "--wait", "--timeout", f"{int(deadlines.HELM)}s")
+    contains(world.helm("test", "books", "-n", name, "--timeout", f"{deadlines.HELM}s"), "Succeeded", "helm test")
+    world.helm("uninstall", "books", "-n", name, "--wait", "--timeout", f"{deadlines.HELM}s")
     world.gone("clusters", "books", name)
     world.leave(name)
 
 
-def cluster_chart_with_autoscaling(world):
+def test_cluster_by_chart_with_autoscaling(world):
     """Turned on, and applied again after brokers were added: their number stays. Paused, so that none has to run."""
     name = "by-chart-scaled"
     world.namespace(name)
@@ -123,7 +126,7 @@ def cluster_chart_with_autoscaling(world):
     world.leave(name)
 
 
-def unschedulable(world):
+def test_cluster_unschedulable(world):
     """A broker that no node takes: the Cluster says so in its conditions, and gets well when it can."""
     name = "stuck"
     world.namespace(name)
@@ -136,15 +139,15 @@ def unschedulable(world):
     world.leave(name)
 
 
-def racks(world):
+def test_cluster_racks(world):
     """A broker's rack is its node's label; without the right to read it there is none, which is told, and mended with the right."""
     name, label = "racked", "example.com/rack"
     for node in world.lab.nodes:
         world.kubectl("label", "node", node, "--overwrite", f"{label}=rack-of-{node}")
 
     def may_read_nodes(value):
-        world.helm("upgrade", RELEASE, ROOT / "charts/dohle", "-n", OPERATOR_NAMESPACE, "--reuse-values", "--set", f"rbac.readNodes={value}",
-                   "--wait", "--timeout", f"{int(deadlines.HELM)}s")
+        world.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--set", f"rbac.readNodes={value}",
+                   "--wait", "--timeout", f"{deadlines.HELM}s")
     may_read_nodes("false")
     world.namespace(name)
     world.apply([cluster("placed", rack={"topologyKey": label})], name)
@@ -178,7 +181,7 @@ def give_balancers(world, namespace, pool):
     return found
 
 
-def load_balancers(world):
+def test_cluster_load_balancers(world):
     """Brokers wait for their balancers' addresses, and tell them to clients, who reach each broker by its own."""
     name = "balanced"
     world.namespace(name)
@@ -198,18 +201,3 @@ def load_balancers(world):
     world.kcat(address, "-P", "-t", "visits", "-X", "acks=all", stdin="".join(f"{i}\n" for i in range(100)))
     equal(100, len(world.kcat(address, "-C", "-t", "visits", "-o", "beginning", "-e", "-q").splitlines()), "records")
     world.leave(name)
-
-
-def scenarios(world):
-    world.run("cluster_drift", drift)
-    world.run("cluster_paused", paused)
-    world.run("cluster_config_without_a_restart", config_without_a_restart)
-    world.run("cluster_config_with_a_restart", config_with_a_restart)
-    world.run("cluster_deleted_with_retain", deleted_with_retain)
-    world.run("cluster_deleted_with_delete", deleted_with_delete)
-    world.run("cluster_unschedulable", unschedulable)
-    world.run("cluster_racks", racks)
-    world.run("cluster_load_balancers", load_balancers)
-    world.run("cluster_namespace_deleted", namespace_with_everything)
-    world.run("cluster_by_chart", cluster_chart)
-    world.run("cluster_by_chart_with_autoscaling", cluster_chart_with_autoscaling)

@@ -1,12 +1,9 @@
-"""The ways in: charts and manifests are sound, the chart installs, its rights are the least."""
+"""Checks the charts and the manifests with Helm and a real API server. These tests need no operator."""
 
+from e2e.world import CHART, OPERATOR_NAMESPACE, RELEASE, ROOT
 from harness.process import run
-from harness.scenario import check, contains, equal, eventually
-from world import OPERATOR, OPERATOR_NAMESPACE, OPERATOR_SELECTOR, RELEASE, ROOT
+from harness.scenario import check, contains, equal
 
-import deadlines
-
-CHART = ROOT / "charts/dohle"
 CLUSTER_CHART = ROOT / "charts/dohle-cluster"
 ALL_MONITORING = [word for part in ("serviceMonitor", "podMonitor", "rules", "dashboards")
                   for word in ("--set", f"monitoring.{part}.enabled=true")]
@@ -19,16 +16,16 @@ VARIANTS = {
 }
 
 
-def lint(world):
+def test_install_lint(world):
     for chart in (CHART, CLUSTER_CHART):
         contains(world.helm("lint", "--strict", chart), "1 chart(s) linted, 0 chart(s) failed", f"helm lint {chart.name}")
 
 
-def generated(world):
+def test_install_generated_is_up_to_date(world):
     run([ROOT / "charts/generate", "--check"])
 
 
-def values_are_checked(world):
+def test_install_values_are_checked(world):
     for bad, place in ((["--set", "replicas=many"], "replicas"), (["--set", "replica=2"], "replica"),
                        (["--set", "monitoring.rules.enabled=perhaps"], "enabled")):
         code, _, err = run(["helm", "template", "x", CHART, *bad], check=False)
@@ -39,7 +36,7 @@ def values_are_checked(world):
         check(code != 0, f"helm template took {bad}")
 
 
-def templates_are_accepted(world):
+def test_install_templates_are_accepted(world):
     world.helm("template", "x", CLUSTER_CHART, "--set", "topics.orders.partitions=3", "--set", "topics.plain=null")
     world.namespace(OPERATOR_NAMESPACE)
     for name, values in VARIANTS.items():
@@ -48,7 +45,7 @@ def templates_are_accepted(world):
         world.kubectl("apply", "--dry-run=server", "-f", "-", stdin=text)
 
 
-def leases(world):
+def test_install_leases(world):
     """Releases that watch different namespaces don't wait for each other's leader. The names are the operator's (LeaseName)."""
     for watch, name in (([], "dohle-operator"), (["--set", "watch.namespaced=true"], "dohle-operator"),
                         (["--set", "watch.namespaced=true", "--set", "watch.namespace=a"], "dohle-operator-a")):
@@ -56,7 +53,7 @@ def leases(world):
         equal([name], [lease["metadata"]["name"] for lease in world.objects(text)], f"the Lease with {watch}")
 
 
-def monitoring(world):
+def test_install_monitoring(world):
     """What is made when the Prometheus operator's API is there, or when it is asked for."""
     def kinds(*arguments):
         text = world.helm("template", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--show-only", "templates/monitoring.yaml", *arguments)
@@ -71,25 +68,13 @@ def monitoring(world):
     equal(expected, kinds("--api-versions", "monitoring.coreos.com/v1"), "found")
 
 
-def manifests_are_accepted(world):
+def test_install_manifests_are_accepted(world):
+    world.namespace(OPERATOR_NAMESPACE)
     world.kubectl("apply", "--server-side", "--dry-run=server", "-k", ROOT / "manifests")
     world.kubectl("apply", "--server-side", "--dry-run=server", "-f", ROOT / "manifests/install.yaml")
 
 
-def helm_install(world):
-    # With --wait: it returns when the operator is ready.
-    world.helm("upgrade", "--install", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--create-namespace", "--wait",
-               "--timeout", f"{int(deadlines.HELM)}s")
-    pods = world.operator_pods()
-    equal(1, len(pods), "pods of the operator")
-    security = pods[0]["spec"]["securityContext"]
-    equal((True, 65532), (security["runAsNonRoot"], security["runAsUser"]), "who the operator runs as")
-    for crd in ("clusters.dohle.dev", "topics.dohle.dev"):
-        made = world.api.get("customresourcedefinitions", crd)
-        equal("keep", made["metadata"]["annotations"]["helm.sh/resource-policy"], f"policy of {crd}")
-
-
-def crds_are_the_manifests(world):
+def test_install_crds_are_the_manifests(world):
     """The chart's detour over Helm's YAML changes nothing."""
     for crd in ("clusters.dohle.dev", "topics.dohle.dev"):
         ours, = world.objects((ROOT / f"manifests/crds/{crd}.yaml").read_text())
@@ -107,47 +92,3 @@ def _difference(a, b, path="spec"):
     else:
         return None if a == b and type(a) is type(b) else path
     return next((found for pair in pairs if (found := _difference(*pair))), None)
-
-
-def least_rights(world):
-    """No secrets, nothing of other groups, no rights over rights; and what it needs."""
-    account = f"system:serviceaccount:{OPERATOR_NAMESPACE}:{OPERATOR}"
-
-    def can(*what):
-        return world.kubectl("auth", "can-i", *what, "--as", account, "-q", "-A", check=False)[0] == 0
-    for words in ("get secrets", "list secrets", "create pods --subresource=exec", "get pods --subresource=log", "delete namespaces",
-                  "create roles", "create clusters.dohle.dev", "delete topics.dohle.dev", "list leases.coordination.k8s.io", "delete nodes", "list nodes",
-                  "watch nodes", "update customresourcedefinitions"):
-        check(not can(*words.split()), f"the operator may {words}")
-    for words in ("patch pods", "watch topics.dohle.dev", "patch clusters.dohle.dev --subresource=status", "get nodes"):
-        check(can(*words.split()), f"the operator may not {words}")
-
-
-def helm_test(world):
-    contains(world.helm("test", RELEASE, "-n", OPERATOR_NAMESPACE, "--timeout", f"{int(deadlines.HELM)}s"), "Succeeded", "helm test")
-
-
-def probes(world):
-    """Liveness and readiness are answered on the port of the metrics."""
-    pod = eventually(lambda: world.api.list("pods", OPERATOR_NAMESPACE, OPERATOR_SELECTOR), "a pod of the operator")[0]
-    check(world.scrape(pod["status"]["podIP"]), "the operator has no metrics")
-
-
-def static_scenarios(world):
-    """What needs no programs of ours."""
-    world.run("install_lint", lint)
-    world.run("install_generated_is_up_to_date", generated)
-    world.run("install_values_are_checked", values_are_checked)
-    world.run("install_templates_are_accepted", templates_are_accepted)
-    world.run("install_leases", leases)
-    world.run("install_monitoring", monitoring)
-    world.run("install_manifests_are_accepted", manifests_are_accepted)
-    world.run("install_crds_are_the_manifests", crds_are_the_manifests)
-
-
-def scenarios(world):
-    static_scenarios(world)
-    world.run("install_by_helm", helm_install, needed=True)
-    world.run("install_least_rights", least_rights)
-    world.run("install_helm_test", helm_test)
-    world.run("install_probes", probes)

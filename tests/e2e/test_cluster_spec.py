@@ -4,10 +4,13 @@ The Clusters are paused, so the operator reports their status but starts no brok
 
 import json
 
-from harness.scenario import check, contains, equal
-from world import ROOT, condition
+import pytest
 
-import deadlines
+from e2e import deadlines
+from e2e.world import ROOT, condition
+from harness.scenario import check, contains, equal
+
+pytestmark = pytest.mark.usefixtures("operator")
 
 PLACE = "manifests"
 HEAD = "apiVersion: dohle.dev/v1alpha1\nkind: Cluster\nmetadata: {{name: {name}}}\nspec:\n  paused: true\n"
@@ -53,7 +56,7 @@ def _scale_of(world, name):
     return json.loads(world.kubectl("get", "--raw", path)[1])["spec"]["replicas"]
 
 
-def unquoted_values(world):
+def test_spec_unquoted_values(world):
     world.namespace(PLACE)
     for mode, options in MODES.items():
         for balance in ("{mode: Off, throttle: Off}", '{mode: "Off", throttle: "Off"}', "{mode: Disabled, throttle: 50000000}"):
@@ -64,7 +67,7 @@ def unquoted_values(world):
         world.kubectl("apply", "-n", PLACE, *options, "--dry-run=server", "-f", "-", stdin=topic)
 
 
-def invalid_values(world):
+def test_spec_invalid_values(world):
     world.namespace(PLACE)
     for spec, message in (("config: {log.dirs: /x}", "Use spec.storage.volumes instead."),
                           ("config: {node.id: 7}", "node.id must not be set"),
@@ -80,7 +83,7 @@ def invalid_values(world):
         contains(output, message, f"the error for {spec}")
 
 
-def omitted_fields(world):
+def test_spec_omitted_fields(world):
     world.namespace(PLACE)
     for mode, options in MODES.items():
         name = f"omitted-{mode}"
@@ -95,7 +98,7 @@ def omitted_fields(world):
         equal(7, _applied(world, name, "", *options)["spec"]["brokers"], "the brokers after kubectl scale and another apply")
 
 
-def omitted_values_of_the_chart(world):
+def test_spec_omitted_values_of_the_chart(world):
     world.namespace(PLACE)
     values = world.directory / "cluster-values.yaml"
 
@@ -110,10 +113,3 @@ def omitted_values_of_the_chart(world):
     effective = upgrade("  config: {log.retention.ms: 9223372036854775807}\n")
     equal({"log.retention.ms": "9223372036854775807"}, effective["config"], "the largest integer")
     world.leave(PLACE)
-
-
-def scenarios(world):
-    world.run("spec_unquoted_values", unquoted_values)
-    world.run("spec_invalid_values", invalid_values)
-    world.run("spec_omitted_fields", omitted_fields)
-    world.run("spec_omitted_values_of_the_chart", omitted_values_of_the_chart)

@@ -2,12 +2,13 @@
 
 import time
 
+import pytest
+
+from e2e import deadlines
+from e2e.world import NAMESPACE, OPERATOR_NAMESPACE, incarnation, pod_ready, topic
 from harness.scenario import check, equal, eventually
-from world import NAMESPACE, OPERATOR_NAMESPACE, RELEASE, ROOT, incarnation, pod_ready, topic
 
-import deadlines
-
-CHART = ROOT / "charts/dohle"
+pytestmark = pytest.mark.usefixtures("quickstart")
 
 
 class Producing:
@@ -36,7 +37,22 @@ class Producing:
         self.world.note(f"{len(self.child.lines)} acknowledged, {len(read)} read")
 
 
-def broker_killed(world):
+@pytest.fixture(scope="module")
+def two_operators(world, operator):
+    """Runs a second replica of the operator until the end of the module."""
+    world.scale_operator(2)
+    yield
+    world.scale_operator(1)
+
+
+@pytest.fixture
+def leader(world, two_operators):
+    """The Pod of the operator's leader, once both replicas are ready."""
+    eventually(lambda: sum(map(pod_ready, world.operator_pods())) == 2, "two replicas are ready", deadlines.POD_BACK)
+    return eventually(world.leader, "a replica is the leader", deadlines.POD_BACK)
+
+
+def test_fault_broker_killed(world):
     producing = Producing(world, "killed")
     pod = world.broker_pod()
     world.signal(pod, "broker")
@@ -46,7 +62,7 @@ def broker_killed(world):
     world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
 
 
-def pod_deleted(world):
+def test_fault_pod_deleted(world):
     """Somebody deletes the pod: another one comes, on the same volume."""
     producing = Producing(world, "evicted")
     pod = world.broker_pod()
@@ -58,13 +74,13 @@ def pod_deleted(world):
     producing.check()
 
 
-def node_drained(world):
+def test_fault_node_drained(world):
     """The volume can't leave its node: the broker waits for it, the Cluster says so, and it is back when the node is."""
     producing = Producing(world, "drained")
     pod = world.broker_pod()
     node = pod["spec"]["nodeName"]
     world.kubectl("drain", node, "--ignore-daemonsets", "--delete-emptydir-data", "--force",
-                  "--pod-selector=dohle.dev/cluster=quickstart", f"--timeout={int(deadlines.GONE)}s", timeout_s=deadlines.GONE + 10)
+                  "--pod-selector=dohle.dev/cluster=quickstart", f"--timeout={deadlines.GONE}s", timeout_s=deadlines.GONE + 10)
     try:
         world.until("clusters", "quickstart", lambda c: c["status"].get("readyReplicas", 0) == 0 and c["status"]["phase"] != "Ready",
                     "no broker is ready", deadlines.CHANGE_SEEN)
@@ -75,17 +91,8 @@ def node_drained(world):
     world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
 
 
-def two_operators(world):
-    """The leader's pod, with a second replica beside it."""
-    world.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--set", "replicas=2", "--wait",
-               "--timeout", f"{int(deadlines.HELM)}s")
-    eventually(lambda: sum(map(pod_ready, world.operator_pods())) == 2, "two replicas are ready", deadlines.POD_BACK)
-    return eventually(world.leader, "somebody leads", deadlines.POD_BACK)
-
-
-def leader_killed(world):
+def test_fault_leader_killed(world, leader):
     """Whoever leads then (the other replica, or the same again) works within seconds."""
-    leader = two_operators(world)
     started = time.monotonic()
     world.signal(leader, "operator")
     world.apply([topic("after-the-leader")])
@@ -95,9 +102,8 @@ def leader_killed(world):
                 deadlines.POD_BACK, OPERATOR_NAMESPACE)
 
 
-def leader_hangs(world):
+def test_fault_leader_hangs(world, leader):
     """A leader that stops in its tracks is replaced; when it goes on it isn't leader any more, and nothing is done twice."""
-    leader = two_operators(world)
     name = leader["metadata"]["name"]
     started = time.monotonic()
     world.signal(leader, "operator", "SIGSTOP")
@@ -113,7 +119,7 @@ def leader_hangs(world):
     world.until("pods", name, pod_ready, "Ready again", deadlines.POD_BACK, OPERATOR_NAMESPACE)
 
 
-def api_server_restarts(world):
+def test_fault_api_server_restarts(world, leader):
     """The data goes on; the operator comes back by itself and isn't restarted."""
     producing = Producing(world, "without-api")
     broker, operators = world.broker_pod(), world.operator_pods()
@@ -126,7 +132,7 @@ def api_server_restarts(world):
     equal(sorted(map(incarnation, operators)), sorted(map(incarnation, world.operator_pods())), "the operator's pods")
 
 
-def operator_away(world):
+def test_fault_operator_away(world, leader):
     """Without the operator clusters go on; what changed meanwhile is done when it is back."""
     producing = Producing(world, "without-operator")
     world.kubectl("scale", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--replicas=0")
@@ -138,13 +144,3 @@ def operator_away(world):
     world.kubectl("scale", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--replicas=2")
     world.until("topics", "without-operator", lambda t: t["status"].get("partitions") == 4, "4 partitions", deadlines.POD_BACK)
     producing.check()
-
-
-def scenarios(world):
-    world.run("fault_broker_killed", broker_killed)
-    world.run("fault_pod_deleted", pod_deleted)
-    world.run("fault_node_drained", node_drained)
-    world.run("fault_leader_killed", leader_killed)
-    world.run("fault_leader_hangs", leader_hangs)
-    world.run("fault_api_server_restarts", api_server_restarts)
-    world.run("fault_operator_away", operator_away)

@@ -1,9 +1,8 @@
 """The broker's image on a real kubelet, without the operator: read-only root, not root, data on a claim."""
 
+from e2e import deadlines
+from e2e.world import VERSION, incarnation, pod_ready
 from harness.scenario import equal
-from world import VERSION, incarnation, pod_ready
-
-import deadlines
 
 NAME = "bare"  # the namespace, and all in it
 CLAIM = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": NAME},
@@ -26,7 +25,7 @@ def pod():
         "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": NAME}}]}}
 
 
-def broker_image(world):
+def test_image_of_the_broker(world):
     world.namespace(NAME)
     world.apply([CLAIM, pod()], NAME)
     first = world.until("pods", NAME, pod_ready, "Ready", deadlines.POD_BACK, NAME)
@@ -38,7 +37,3 @@ def broker_image(world):
     out = world.kcat(address, "-C", "-t", "letters", "-o", "beginning", "-e", "-q")
     equal(sorted(map(str, range(1000))), sorted(out.split()), "records after kill -9")
     world.leave(NAME)
-
-
-def scenarios(world):
-    world.run("image_of_the_broker", broker_image)

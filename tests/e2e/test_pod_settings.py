@@ -2,10 +2,13 @@
 
 import json
 
-from harness.scenario import check, equal, eventually
-from world import cluster, condition, incarnation, pod_ready
+import pytest
 
-import deadlines
+from e2e import deadlines
+from e2e.world import cluster, condition, incarnation, pod_ready
+from harness.scenario import check, equal, eventually
+
+pytestmark = pytest.mark.usefixtures("operator")
 
 NAME = PLACE = "tailored"
 RESERVED, ROW = "example.com/reserved", "example.com/row"
@@ -74,7 +77,7 @@ def _is_probed(world, pod):
     equal(137, back["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"], "the exit code after the grace period")
 
 
-def pod_settings(world):
+def test_cluster_pod_settings(world):
     node = world.lab.nodes[:2][-1]
     world.namespace(PLACE)
     world.kubectl("taint", "node", node, "--overwrite", f"{RESERVED}=yes:NoSchedule")
@@ -89,7 +92,3 @@ def pod_settings(world):
         world.kubectl("label", "nodes", "--all", f"{ROW}-")
         world.kubectl("delete", "priorityclass", NAME, "--ignore-not-found")
     world.leave(PLACE)
-
-
-def scenarios(world):
-    world.run("cluster_pod_settings", pod_settings)

@@ -3,18 +3,21 @@
 import re
 import shutil
 
+import pytest
+
+from e2e import deadlines
+from e2e.world import CHART, NAMESPACE, OPERATOR_NAMESPACE, RELEASE, ROOT, incarnation
 from harness.scenario import check, equal, eventually
-from world import NAMESPACE, OPERATOR_NAMESPACE, RELEASE, ROOT, incarnation
 
-import deadlines
+pytestmark = [pytest.mark.story, pytest.mark.usefixtures("quickstart")]
 
-CHART = ROOT / "charts/dohle"
 EVERYTHING = ("deployments", "services", "configmaps", "serviceaccounts", "roles", "rolebindings", "clusterroles", "clusterrolebindings",
               "poddisruptionbudgets", "pods", "leases")
 
 
-def upgraded_over_the_operators_lease(world):
+def test_chart_upgraded_over_a_lease(world):
     """Where the operator made the Lease (a release from before the chart had one), Helm neither refuses the upgrade nor takes the Lease."""
+    world.scale_operator(2)
     world.kubectl("delete", "lease", "dohle-operator", "-n", OPERATOR_NAMESPACE)
 
     def own():
@@ -22,19 +25,19 @@ def upgraded_over_the_operators_lease(world):
         return lease is not None and "annotations" not in lease["metadata"] and lease["spec"].get("holderIdentity")
     eventually(own, "the operator has made its Lease", deadlines.TAKE_OVER)
     for turn in ("first", "second"):
-        world.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--wait", "--timeout", f"{int(deadlines.HELM)}s")
+        world.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--wait", "--timeout", f"{deadlines.HELM}s")
         eventually(own, f"the Lease after the {turn} upgrade", deadlines.TAKE_OVER)
     world.topic("after-the-lease")
     # So that it goes with the release again.
     world.kubectl("scale", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--replicas=0")
     eventually(world.no_operator_left, "the operator is gone", deadlines.GONE)
     world.kubectl("delete", "lease", "dohle-operator", "-n", OPERATOR_NAMESPACE)
-    world.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--wait", "--timeout", f"{int(deadlines.HELM)}s")
+    world.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--wait", "--timeout", f"{deadlines.HELM}s")
     check(not own(), "the Lease is the operator's")
     eventually(world.leader, "somebody leads", deadlines.POD_BACK)
 
 
-def upgraded(world):
+def test_chart_upgraded(world):
     """A later chart with another operator and other CRDs: both are there afterwards, and no broker was restarted."""
     later = world.directory / "later-chart"
     shutil.copytree(CHART, later)
@@ -44,7 +47,7 @@ def upgraded(world):
     metadata.write_text(re.sub(r"\nversion: .*", "\nversion: 99.0.0", metadata.read_text()))
     broker, operators = world.broker_pod(), world.operator_pods()
     world.helm("upgrade", RELEASE, later, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--set", "podAnnotations.later=yes", "--wait",
-               "--timeout", f"{int(deadlines.HELM)}s")
+               "--timeout", f"{deadlines.HELM}s")
     for crd in ("clusters.dohle.dev", "topics.dohle.dev"):
         equal("true", world.api.get("customresourcedefinitions", crd)["metadata"]["labels"].get("later"), f"{crd} was upgraded")
     eventually(lambda: not {p["metadata"]["uid"] for p in operators} & {p["metadata"]["uid"] for p in world.operator_pods()},
@@ -70,14 +73,14 @@ def _create_tenant(world, name):
 def _delete_tenant(world, name):
     """Deletes the namespace while no operator runs. It must disappear, and the records must stay."""
     equal([], _finalized_topics(world), "Topics with a finalizer")
-    world.kubectl("delete", "namespace", name, f"--timeout={int(deadlines.GONE)}s", timeout_s=deadlines.GONE + 10)
+    world.kubectl("delete", "namespace", name, f"--timeout={deadlines.GONE}s", timeout_s=deadlines.GONE + 10)
     equal(["kept"], world.consume(name), "the records of the deleted namespace's topic")
 
 
-def uninstalled(world):
+def test_chart_uninstalled(world):
     """The operator is removed, the clusters keep serving, and namespaces with Topics can be deleted."""
     _create_tenant(world, "helm-tenant")
-    world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{int(deadlines.HELM)}s")
+    world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
     _delete_tenant(world, "helm-tenant")
     world.produce("orders", ["still served"])
     check(world.api.get("clusters", "quickstart", NAMESPACE), "the Cluster went with the chart")
@@ -86,17 +89,17 @@ def uninstalled(world):
     equal([], ours, "what the chart left")
 
 
-def namespaced_release_uninstalled(world):
+def test_chart_uninstalled_in_one_namespace(world):
     """A release that may only access one namespace also removes its finalizers."""
     world.helm("install", "one", CHART, "-n", OPERATOR_NAMESPACE, "--set", f"watch.namespaced=true,watch.namespace={NAMESPACE}", "--wait",
-               "--timeout", f"{int(deadlines.HELM)}s")
+               "--timeout", f"{deadlines.HELM}s")
     eventually(lambda: "orders" in _finalized_topics(world), "the new operator adds the finalizer again", deadlines.TOPIC_READY)
-    world.helm("uninstall", "one", "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{int(deadlines.HELM)}s")
+    world.helm("uninstall", "one", "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
     equal([], _finalized_topics(world), "Topics with a finalizer")
     check("still served" in world.consume("orders"), "the records are gone")
 
 
-def manifests_uninstalled(world):
+def test_chart_uninstalled_and_manifests_too(world):
     """The commands of docs/operator.md remove an operator that was installed without Helm."""
     operator, uninstall = ROOT / "manifests/operator", ROOT / "manifests/uninstall.yaml"
     world.kubectl("apply", "--server-side", "-k", operator)
@@ -105,20 +108,20 @@ def manifests_uninstalled(world):
     world.kubectl("delete", "-k", operator, timeout_s=deadlines.GONE)
     world.kubectl("apply", "-f", uninstall)
     world.kubectl("wait", "-n", OPERATOR_NAMESPACE, "--for=condition=Complete", "job/dohle-operator-uninstall",
-                  f"--timeout={int(deadlines.HELM)}s", timeout_s=deadlines.HELM + 10)
+                  f"--timeout={deadlines.HELM}s", timeout_s=deadlines.HELM + 10)
     world.kubectl("delete", "-f", uninstall, timeout_s=deadlines.GONE)
     _delete_tenant(world, "manifests-tenant")
 
 
-def installed_again(world):
+def test_chart_installed_again(world):
     """It takes up what it finds; then everything is deleted in order, and only the claims stay."""
     before = world.broker_pod()
-    world.helm("install", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--create-namespace", "--wait", "--timeout", f"{int(deadlines.HELM)}s")
+    world.helm("install", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--create-namespace", "--wait", "--timeout", f"{deadlines.HELM}s")
     world.topic("after-the-return")
     equal(incarnation(before), incarnation(world.broker_pod()), "the broker's pod")
     for kind in ("topics", "clusters"):
-        world.kubectl("delete", f"{kind}.dohle.dev", "--all", "-A", f"--timeout={int(deadlines.GONE)}s", timeout_s=deadlines.GONE + 10)
-    world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{int(deadlines.HELM)}s")
+        world.kubectl("delete", f"{kind}.dohle.dev", "--all", "-A", f"--timeout={deadlines.GONE}s", timeout_s=deadlines.GONE + 10)
+    world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
     world.kubectl("delete", "customresourcedefinition", "clusters.dohle.dev", "topics.dohle.dev", timeout_s=deadlines.GONE)
 
     def left():
@@ -127,12 +130,3 @@ def installed_again(world):
     eventually(lambda: not left(), "nothing is left", deadlines.GONE)
     eventually(lambda: [c["metadata"]["name"] for c in world.api.list("persistentvolumeclaims")] == ["data-quickstart-0"],
                "the quickstart's claim is the only one that stays", deadlines.GONE)
-
-
-def scenarios(world):
-    world.run("chart_upgraded_over_a_lease", upgraded_over_the_operators_lease)
-    world.run("chart_upgraded", upgraded)
-    world.run("chart_uninstalled", uninstalled)
-    world.run("chart_uninstalled_in_one_namespace", namespaced_release_uninstalled)
-    world.run("chart_uninstalled_and_manifests_too", manifests_uninstalled)
-    world.run("chart_installed_again", installed_again)

@@ -1,14 +1,17 @@
-"""kubectl dohle as people call it, on the quickstart. Fence, approve, hibernate and wake are in operated.py."""
+"""Runs `kubectl dohle` against the quickstart. test_three_brokers.py covers fence, approve, hibernate and wake."""
 
 import json
 
+import pytest
+
+from e2e import deadlines
+from e2e.world import NAMESPACE, VERSION
 from harness.scenario import check, contains, equal, eventually
-from world import NAMESPACE, VERSION
 
-import deadlines
+pytestmark = pytest.mark.usefixtures("quickstart")
 
 
-def looks(world):
+def test_plugin_looks(world):
     """What runs, what is planned, what the brokers print."""
     world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
     # What its claims are to remember is noted some seconds after the first start.
@@ -22,7 +25,7 @@ def looks(world):
     equal([f"[pod/quickstart-broker-0/broker] {line}" for line in one], all_[:len(one)], "the logs of all brokers")
 
 
-def report(world):
+def test_plugin_report(world):
     """All that belongs to the Cluster, to be sent to others."""
     found = json.loads(world.dohle("report", "quickstart"))["items"]
     kinds = {thing["kind"] for thing in found}
@@ -30,7 +33,7 @@ def report(world):
     check({"orders", "clicks"} <= {thing["metadata"]["name"] for thing in found if thing["kind"] == "Topic"}, "Topics are missing")
 
 
-def refuses(world):
+def test_plugin_refuses(world):
     """Mistakes are told with what to do, and by the exit code."""
     for words, code, said in ((("status", "nobody"), 1, f"there is no Cluster nobody in the namespace {NAMESPACE}"),
                               (("restart", "quickstart"), 2, "there is no command restart; see kubectl dohle --help"),
@@ -40,15 +43,8 @@ def refuses(world):
         contains(err, said, f"kubectl dohle {' '.join(words)}")
 
 
-def rolls(world):
+def test_plugin_rolls(world):
     pod = world.broker_pod()
     contains(world.dohle("roll", "quickstart"), "its brokers will be restarted", "kubectl dohle roll")
     check(world.broker_ready(unlike=pod)["metadata"]["uid"] != pod["metadata"]["uid"], "the Pod is the old one")
     world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
-
-
-def scenarios(world):
-    world.run("plugin_looks", looks)
-    world.run("plugin_report", report)
-    world.run("plugin_refuses", refuses)
-    world.run("plugin_rolls", rolls)

@@ -1,15 +1,18 @@
 """Lag and throughput, in statuses and in the operator's metrics, agree with what the clients did."""
 
-from harness.scenario import equal, eventually
-from world import sum_of
+import pytest
 
-import deadlines
+from e2e import deadlines
+from e2e.world import sum_of
+from harness.scenario import equal, eventually
+
+pytestmark = pytest.mark.usefixtures("quickstart")
 
 WRITTEN, READ = 1000, 400
 LAG = "kafka_consumergroup_lag"
 
 
-def lag(world):
+def test_metrics_lag(world):
     world.topic("measured", partitions=3)
     world.produce("measured", range(WRITTEN))
     world.admin("consume", "measured", "readers", str(READ))
@@ -26,14 +29,9 @@ def lag(world):
         equal(None, sum_of(world.scrape(pod["status"]["podIP"]), LAG), "the lag that an operator publishes beside the brokers")
 
 
-def bytes_and_rates(world):
+def test_metrics_bytes(world):
     world.topic("weighed")
     world.produce("weighed", ["x" * 1000] * 1000)
     world.until("topics", "weighed", lambda t: t["status"].get("bytes", 0) > 1_000_000, "a megabyte in the status", deadlines.METRICS_AGREE)
     world.until("clusters", "quickstart", lambda c: c["status"]["brokers"][0].get("bytes", 0) > 1_000_000, "a megabyte of the broker",
                 deadlines.METRICS_AGREE)
-
-
-def scenarios(world):
-    world.run("metrics_lag", lag)
-    world.run("metrics_bytes", bytes_and_rates)

@@ -1,27 +1,24 @@
 """manifests/samples/quickstart.yaml: applied, ready, used by clients inside and outside."""
 
-import time
+import pytest
 
+from e2e import deadlines
+from e2e.world import NAMESPACE, VERSION, condition, is_ready, sum_of
 from harness.scenario import check, contains, equal
-from world import NAMESPACE, ROOT, VERSION, condition, is_ready, sum_of
 
-import deadlines
+pytestmark = pytest.mark.usefixtures("quickstart")
 
 LABELS = {"app.kubernetes.io/name": "dohle", "app.kubernetes.io/instance": "quickstart", "app.kubernetes.io/component": "broker",
           "app.kubernetes.io/managed-by": "dohle-operator", "dohle.dev/cluster": "quickstart", "dohle.dev/broker-id": "0"}
 
 
-def applied(world):
-    world.namespace(NAMESPACE)
-    started = time.monotonic()
-    world.apply((ROOT / "manifests/samples/quickstart.yaml").read_text())
-    world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
-    for name in ("orders", "clicks"):
-        world.ready("topics", name, deadlines.TOPIC_READY)
-    world.note(f"kubectl apply to Ready: {time.monotonic() - started:.1f} s")
+def test_quickstart_applied(world):
+    """The fixture has applied the sample."""
+    for kind, name in (("clusters", "quickstart"), ("topics", "orders"), ("topics", "clicks")):
+        world.ready(kind, name, deadlines.CLUSTER_READY)
 
 
-def status(world):
+def test_quickstart_status(world):
     cluster = world.until("clusters", "quickstart", lambda c: is_ready(c) and (condition(c, "Progressing") or {}).get("status") == "False",
                           "Ready, with nothing left to do", deadlines.CLUSTER_READY)
     equal("Ready", cluster["status"]["phase"], "phase")
@@ -31,13 +28,13 @@ def status(world):
     equal("False", (condition(cluster, "Degraded") or {}).get("status"), "Degraded")
     clicks = world.ready("topics", "clicks", deadlines.TOPIC_READY)
     equal((6, 22), (clicks["status"]["partitions"], len(clicks["status"]["topicId"])), "partitions, length of the id")
-    world.kubectl("wait", "-n", NAMESPACE, "--for=condition=Ready", "clusters.dohle.dev/quickstart", "topics.dohle.dev/orders", f"--timeout={int(deadlines.CHANGE_SEEN)}s")
+    world.kubectl("wait", "-n", NAMESPACE, "--for=condition=Ready", "clusters.dohle.dev/quickstart", "topics.dohle.dev/orders", f"--timeout={deadlines.CHANGE_SEEN}s")
     table = world.kubectl("get", "-n", NAMESPACE, "clusters.dohle.dev,topics.dohle.dev")[1]
     for word in ("quickstart", "orders", "clicks", "Ready".upper()):
         contains(table.upper(), word.upper(), "kubectl get")
 
 
-def pod_is_restricted(world):
+def test_quickstart_pod_is_restricted(world):
     """The namespace enforces the restricted standard; this names what it doesn't."""
     pod = world.broker_pod()
     container = next(c for c in pod["spec"]["containers"] if c["name"] == "broker")
@@ -58,29 +55,23 @@ def pod_is_restricted(world):
         check(world.api.get(kind, name, NAMESPACE), f"there is no {kind}/{name}")
 
 
-def client_in_a_pod(world):
+def test_quickstart_client_in_a_pod(world):
     """Through the bootstrap Service, by its name; the broker is then met under its own."""
     world.inside("seq 100 | kcat -b quickstart-bootstrap:9092 -t orders -P -X acks=all")
     out = world.inside(f"kcat -b quickstart-bootstrap.{NAMESPACE}.svc:9092 -t orders -C -o beginning -e -q")
     equal(sorted(map(str, range(1, 101))), sorted(out.split()), "records read in a pod")
 
 
-def client_outside(world):
-    world.produce("clicks", [f"from outside {i}" for i in range(100)])
-    equal(sorted(f"from outside {i}" for i in range(100)), world.consume("clicks"), "records read from outside")
-    out = world.inside("kcat -b quickstart-bootstrap:9092 -t clicks -C -o beginning -e -q")
-    equal(100, len(out.splitlines()), "the same, read in a pod")
+@pytest.mark.story
+class TestClicks:
+    """The broker's metrics count the records that the external client has produced."""
 
+    def test_quickstart_client_outside(self, world):
+        world.produce("clicks", [f"from outside {i}" for i in range(100)])
+        equal(sorted(f"from outside {i}" for i in range(100)), world.consume("clicks"), "records read from outside")
+        out = world.inside("kcat -b quickstart-bootstrap:9092 -t clicks -C -o beginning -e -q")
+        equal(100, len(out.splitlines()), "the same, read in a pod")
 
-def broker_metrics(world):
-    scraped = world.scrape(world.broker_pod()["status"]["podIP"])
-    check(sum_of(scraped, "kafka_server_brokertopicmetrics_messagesin_total", topic="clicks"), "no messages in of the topic")
-
-
-def scenarios(world):
-    world.run("quickstart_applied", applied, needed=True)
-    world.run("quickstart_status", status)
-    world.run("quickstart_pod_is_restricted", pod_is_restricted)
-    world.run("quickstart_client_in_a_pod", client_in_a_pod)
-    world.run("quickstart_client_outside", client_outside)
-    world.run("quickstart_broker_metrics", broker_metrics)
+    def test_quickstart_broker_metrics(self, world):
+        scraped = world.scrape(world.broker_pod()["status"]["podIP"])
+        check(sum_of(scraped, "kafka_server_brokertopicmetrics_messagesin_total", topic="clicks"), "no messages in of the topic")

@@ -10,12 +10,15 @@ import json
 import threading
 import time
 
+import pytest
+
+from e2e import deadlines
+from e2e.world import HERE, ROOT, condition, is_ready, sum_of
 from harness.process import Child, Failure
 from harness.scenario import check, equal, eventually
 from harness.status_watch import StatusWatch
-from world import HERE, ROOT, condition, is_ready, sum_of
 
-import deadlines
+pytestmark = pytest.mark.usefixtures("all_nodes")
 
 NAMESPACE, CLUSTER = "lifecycle", "quickstart"
 TOPICS = ("orders", "clicks")
@@ -220,9 +223,7 @@ def events_were_few(story):
     check(len(events) <= MOST_EVENTS, "too many events:\n" + "\n".join(events))
 
 
-def quickstart_under_load(world):
-    for node in world.lab.nodes:
-        world.kubectl("uncordon", node)
+def test_lifecycle_quickstart_under_load(world):
     story = Story(world)
     try:
         for chapter in (start_with_the_quickstart, scale_out, rebalance_a_skewed_load, add_partitions_by_autoscaling, stop_a_broker):
@@ -232,10 +233,4 @@ def quickstart_under_load(world):
             verdict(story)
     finally:
         story.stop()
-        for node in world.lab.nodes[2:]:
-            world.kubectl("cordon", node)
-    world.leave(NAMESPACE)
-
-
-def scenarios(world):
-    world.run("lifecycle_quickstart_under_load", quickstart_under_load)
+        world.leave(NAMESPACE)

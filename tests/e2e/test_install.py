@@ -1,0 +1,44 @@
+"""Checks the operator that Helm has installed: its user, its permissions and its probes."""
+
+import pytest
+
+from e2e import deadlines
+from e2e.world import OPERATOR, OPERATOR_NAMESPACE, OPERATOR_SELECTOR, RELEASE
+from harness.scenario import check, contains, equal, eventually
+
+pytestmark = pytest.mark.usefixtures("operator")
+
+
+@pytest.mark.ci
+def test_install_by_helm(world):
+    pods = world.operator_pods()
+    equal(1, len(pods), "pods of the operator")
+    security = pods[0]["spec"]["securityContext"]
+    equal((True, 65532), (security["runAsNonRoot"], security["runAsUser"]), "who the operator runs as")
+    for crd in ("clusters.dohle.dev", "topics.dohle.dev"):
+        made = world.api.get("customresourcedefinitions", crd)
+        equal("keep", made["metadata"]["annotations"]["helm.sh/resource-policy"], f"policy of {crd}")
+
+
+def test_install_least_rights(world):
+    """The operator has the permissions that it needs, but no access to Secrets, RBAC objects or unrelated resources."""
+    account = f"system:serviceaccount:{OPERATOR_NAMESPACE}:{OPERATOR}"
+
+    def can(*what):
+        return world.kubectl("auth", "can-i", *what, "--as", account, "-q", "-A", check=False)[0] == 0
+    for words in ("get secrets", "list secrets", "create pods --subresource=exec", "get pods --subresource=log", "delete namespaces",
+                  "create roles", "create clusters.dohle.dev", "delete topics.dohle.dev", "list leases.coordination.k8s.io", "delete nodes", "list nodes",
+                  "watch nodes", "update customresourcedefinitions"):
+        check(not can(*words.split()), f"the operator may {words}")
+    for words in ("patch pods", "watch topics.dohle.dev", "patch clusters.dohle.dev --subresource=status", "get nodes"):
+        check(can(*words.split()), f"the operator may not {words}")
+
+
+def test_install_helm_test(world):
+    contains(world.helm("test", RELEASE, "-n", OPERATOR_NAMESPACE, "--timeout", f"{deadlines.HELM}s"), "Succeeded", "helm test")
+
+
+def test_install_probes(world):
+    """Liveness and readiness are answered on the port of the metrics."""
+    pod = eventually(lambda: world.api.list("pods", OPERATOR_NAMESPACE, OPERATOR_SELECTOR), "a pod of the operator")[0]
+    check(world.scrape(pod["status"]["podIP"]), "the operator has no metrics")
