@@ -61,6 +61,7 @@ _TOKENS = re.compile(
     r'//[^\n]*|/\*.*?\*/|R"(?P<d>[^(\s]*)\(.*?\)(?P=d)"|"(?:\\.|[^"\\\n])*"|(?<![\w])\'(?:\\.|[^\'\\\n])+\'', re.S)
 
 
+@functools.lru_cache(maxsize=None)
 def strip_cc(text):
     """Comments and literals blanked, line breaks kept. Quotes of #include lines stay."""
     def blank(match):
@@ -254,7 +255,7 @@ def functions(text):
             if depth_of_function == depth:
                 # A member initializer in braces is followed by its constructor's body: the same function goes on.
                 after = text[at + 1:at + 200].lstrip()
-                if not (re.search(r":[^:]*\w\s*$", text[:opened_at]) and after[:1] in (",", "{")):
+                if not (after[:1] in (",", "{") and re.search(r":[^:]*\w\s*$", text[:opened_at])):
                     yield start_line, name, text.count("\n", 0, at) + 2 - start_line
                 depth_of_function = None
             if parentheses == 0:
