@@ -4,10 +4,13 @@ add_subdirectory(topics)
 
 # Layers and style of the whole tree.
 add_test(NAME tidy COMMAND ${CMAKE_SOURCE_DIR}/tests/tidy/run)
-set_tests_properties(tidy PROPERTIES LABELS tidy)
+set_tests_properties(tidy PROPERTIES LABELS "tidy;long")
 
 add_test(NAME harness COMMAND ${CMAKE_SOURCE_DIR}/tests/support/harness/history_test.py)
 set_tests_properties(harness PROPERTIES LABELS unit)
+
+add_test(NAME test_catalog COMMAND ${CMAKE_SOURCE_DIR}/tests/support/harness/catalog_test.py)
+set_tests_properties(test_catalog PROPERTIES LABELS unit)
 
 add_test(NAME charts COMMAND ${CMAKE_SOURCE_DIR}/charts/charts_test.py)
 set_tests_properties(charts PROPERTIES LABELS unit)
@@ -29,7 +32,7 @@ foreach(program dohle-broker dohle-operator)
   if(TARGET ${program} AND NOT DOHLE_SANITIZE AND NOT DOHLE_FUZZ)
     add_test(NAME image-${program}
              COMMAND ${CMAKE_SOURCE_DIR}/packaging/image_test.py --program ${program} --binary $<TARGET_FILE:${program}>)
-    set_tests_properties(image-${program} PROPERTIES LABELS image TIMEOUT 120)
+    set_tests_properties(image-${program} PROPERTIES LABELS "image;long" TIMEOUT 120)
   endif()
 endforeach()
 add_subdirectory(operator)

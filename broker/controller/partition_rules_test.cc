@@ -10,6 +10,7 @@
 #include "broker/controller/partition_change.h"
 #include "broker/controller/reassignments.h"
 #include "broker/controller/test_cluster.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::controller {
 namespace {
@@ -257,7 +258,7 @@ class History {
 };
 
 TEST(PartitionRules, HoldInEveryHistory) {
-  for (uint64_t seed = 1; seed <= 200; ++seed) {
+  for (const uint64_t seed : Seeds(50, 200)) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     History history(seed, /*elr=*/seed % 3 != 0);
     for (int i = 0; i < 100; ++i) {

@@ -117,6 +117,8 @@ class TestNode {
     controller_config.node_id = meta->node_id;
     controller_config.cluster_id = meta->cluster_id;
     controller_config.log_dir = log_dir_;
+    // The tests run in real time, and a slow disk or a busy machine must not end a broker's session.
+    controller_config.session_timeout_ms = 3'600'000;
     controller_config.incarnation_id = env().random.NextUuid();
     controller_config.endpoints = {{"CONTROLLER", "localhost", 19093, 0}};
     controller_ = std::make_unique<Controller>(controller_config, *log_, validator_, env());

@@ -16,6 +16,7 @@
 #include "lib/kafka/messages/offset_commit_key.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/record_batch_builder.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -300,7 +301,7 @@ TEST_F(RandomLife, LeavesALogThatLeadsToIt) {
   config.group_max_size = 4;
   config.offsets_retention_minutes = 10;
   int generations = 0;
-  for (int life = 0; life < 40; ++life) {
+  for (int life = 0; life < Scaled(20, 40); ++life) {
     ShardHarness harness(config);
     ids_.clear();
     rough_ = life % 2 == 1;
@@ -320,7 +321,7 @@ TEST_F(RandomLife, LeavesALogThatLeadsToIt) {
     ASSERT_EQ(harness.waiting(), 0u) << history;
     ASSERT_EQ(harness.CompareWithReplay(rough_), "") << history;
   }
-  EXPECT_GT(generations, 15) << "the commands lead nowhere";
+  EXPECT_GT(generations, Scaled(7, 15)) << "the commands lead nowhere";
 }
 
 }  // namespace

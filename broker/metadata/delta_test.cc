@@ -6,8 +6,8 @@
 #include "broker/metadata/log_replay.h"
 #include "broker/metadata/record.h"
 #include "lib/base/test_sanitized.h"
-#include "lib/env/posix/posix_env.h"
 #include "lib/kafka/messages/client_quota_record.h"
+#include "tests/support/processor_time.h"
 
 namespace dohle::metadata {
 namespace {
@@ -207,14 +207,12 @@ TEST(MetadataDelta, AChangeDoesNotCopyTheCluster) {
   }
   std::vector<ImagePtr> held{delta.Take({}).after};
   constexpr uint64_t kTimes = 1000;
-  env::PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});
-  const env::Clock& clock = posix.env().clock;
-  const env::MonotonicTime begun = clock.Now();
+  const double begun_s = ProcessorSeconds();
   for (uint64_t i = 0; i < kTimes; ++i) {
     MustReplay(&delta, {Topic("more-" + std::to_string(i), TopicId(8, i))});
     held.push_back(delta.Take({}).after);
   }
-  const double each_us = absl::ToDoubleMicroseconds(clock.Now() - begun) / kTimes;
+  const double each_us = (ProcessorSeconds() - begun_s) * 1e6 / kTimes;
   RecordProperty("microseconds_a_topic", std::to_string(each_us));
   printf("%.1f us for a topic\n", each_us);
   EXPECT_EQ(held.front()->topics.by_id.size(), 10'000u);

@@ -7,6 +7,7 @@
 #include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/messages/feature_level_record.h"
 #include "lib/kafka/messages/metadata_record.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::metadata {
 namespace {
@@ -367,11 +368,6 @@ TEST(KraftLogCluster, WhoLedWithoutCommittingAnythingBeginsWithEverything) {
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
 }
 
-uint64_t SeedCount() {
-  const char* count = std::getenv("DOHLE_SEEDS");
-  return count == nullptr ? 20 : std::strtoull(count, nullptr, 10);
-}
-
 void RunFaults(uint64_t seed) {
   SCOPED_TRACE("seed " + std::to_string(seed));
   env::SimWorld world(seed);
@@ -434,7 +430,7 @@ void RunFaults(uint64_t seed) {
 }
 
 TEST(KraftLogCluster, NothingAcknowledgedIsLostAndThereIsOneHistory) {
-  for (uint64_t seed = 1; seed <= SeedCount(); ++seed) {
+  for (const uint64_t seed : SimulationSeeds(2, 20)) {
     RunFaults(seed);
     if (::testing::Test::HasFailure()) return;
   }

@@ -6,6 +6,7 @@
 #include "broker/metadata/record.h"
 #include "broker/storage/meta_properties.h"
 #include "lib/env/sim/sim_world.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::metadata {
 namespace {
@@ -92,7 +93,7 @@ void RunSeed(uint64_t seed) {
 }
 
 TEST(KraftLogCrash, NothingAcknowledgedIsLost) {
-  for (uint64_t seed = 1; seed <= 100; ++seed) {
+  for (const uint64_t seed : Seeds(10, 100)) {
     RunSeed(seed);
     if (HasFatalFailure()) return;
   }

@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "broker/raft/sim_cluster.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::raft {
 namespace {
@@ -45,7 +46,7 @@ struct Failover {
 // The sorted times of many seeds.
 std::vector<int64_t> Times(int voters, const std::function<int64_t(Failover*)>& measure) {
   std::vector<int64_t> times;
-  for (uint64_t seed = 1; seed <= 200; ++seed) {
+  for (const uint64_t seed : Seeds(30, 200)) {
     SimOptions options;
     options.seed = seed;
     options.nodes = voters;
@@ -115,7 +116,7 @@ TEST_P(RaftFailoverTime, OfAKilledLeaderWhenOneNoticesLate) {
 // Of a cluster that is started all at once: no election time-out is waited for.
 TEST_P(RaftFailoverTime, OfTheFirstStart) {
   std::vector<int64_t> times;
-  for (uint64_t seed = 1; seed <= 200; ++seed) {
+  for (const uint64_t seed : Seeds(30, 200)) {
     SimOptions options;
     options.seed = seed;
     options.nodes = options.voters = GetParam();

@@ -13,20 +13,14 @@
 #include <string>
 
 #include "broker/raft/sim_cluster.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::raft {
 namespace {
 
-constexpr uint64_t kSeedsOfEveryDay = 60;
 constexpr uint64_t kSeedsUntilSeen = 20'000;
 constexpr int64_t kRunMs = 40'000;
 constexpr int64_t kHealWithinMs = 30'000;
-
-std::optional<uint64_t> FromEnvironment(const char* name) {
-  const char* text = std::getenv(name);
-  if (text == nullptr || *text == '\0') return std::nullopt;
-  return std::strtoull(text, nullptr, 10);
-}
 
 struct Totals {
   uint64_t events = 0, leaders = 0, committed = 0, changes = 0, raised = 0, disks = 0, snapshots = 0,
@@ -210,17 +204,16 @@ std::optional<std::string> RunSeeds(SimOptions options, uint64_t first, uint64_t
     if (options.traced) fmt::print("{}", run.cluster().trace());
     if (!failure.has_value()) continue;
     if (safety_only && !run.cluster().violation().has_value()) continue;
-    return fmt::format(
-        "seed {}, at {} ms: {}\nrepeat with DOHLE_SEED={} build/bin/broker_raft_simulation_test", seed,
-        run.cluster().now_ms(), *failure, seed);
+    return fmt::format("seed {}, at {} ms: {}\nrepeat with DOHLE_SEED={} tests/run QuorumsKeepTheirPromises",
+                       seed, run.cluster().now_ms(), *failure, seed);
   }
   return std::nullopt;
 }
 
 TEST(RaftSimulation, QuorumsKeepTheirPromises) {
-  const auto only = FromEnvironment("DOHLE_SEED");
-  const uint64_t first = only.value_or(FromEnvironment("DOHLE_SIM_FIRST").value_or(1));
-  const uint64_t seeds = only ? 1 : FromEnvironment("DOHLE_SIM_SEEDS").value_or(kSeedsOfEveryDay);
+  const auto only = NumberFromEnvironment("DOHLE_SEED");
+  const uint64_t first = only.value_or(NumberFromEnvironment("DOHLE_SIM_FIRST").value_or(1));
+  const uint64_t seeds = only ? 1 : NumberFromEnvironment("DOHLE_SIM_SEEDS").value_or(60);
   SimOptions options;
   options.nodes = 0;  // drawn
   options.traced = only.has_value();

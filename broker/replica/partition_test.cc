@@ -19,6 +19,7 @@
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/test_seed.h"
 #include "lib/env/sim/sim_world.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::replica {
 namespace {
@@ -129,7 +130,8 @@ TEST_F(PartitionTest, NoWakeUpIsLost) {
   synced.flush_messages = 1;
   const auto flushing = Open(std::move(synced));
   const uint64_t batch_bytes = storage::testing::SimpleBatch(1, 1000).size();
-  const std::pair<std::shared_ptr<Partition>, int> cases[] = {{partition_, 3000}, {flushing, 100}};
+  const std::pair<std::shared_ptr<Partition>, int> cases[] = {{partition_, Scaled(1000, 3000)},
+                                                              {flushing, Scaled(20, 100)}};
   for (const auto& [partition, rounds] : cases) {
     for (int round = 0; round < rounds; ++round) {
       const Offset end(round * 2);

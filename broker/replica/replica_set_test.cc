@@ -9,6 +9,7 @@
 
 #include "broker/replica/test_replica_set.h"
 #include "lib/base/test_sanitized.h"
+#include "tests/support/processor_time.h"
 
 namespace dohle::replica {
 namespace {
@@ -368,15 +369,14 @@ TEST_F(ReplicaSetTest, ManyPartitionsChangeLeadersAtOnce) {
   Publish();
   EXPECT_TRUE(Follows(fmt::format("2: {0}, 3: {0}", kPartitions / 2)));
   for (int i = 0; i < kPartitions; i += 2) Assign(i, {kSelf, kTwo, kThree}, i % 4 == 0 ? kSelf : kThree);
-  const env::MonotonicTime began = posix_.env().clock.Now();
+  const double began_s = ProcessorSeconds();
   Publish();
-  const env::MonotonicTime published = posix_.env().clock.Now();
+  const double published_s = ProcessorSeconds() - began_s;
   EXPECT_TRUE(Follows(fmt::format("3: {}", kPartitions / 4 * 3)));
-  const env::MonotonicTime followed = posix_.env().clock.Now();
-  fmt::print("{} new leaders: published in {} ms, followed after {} ms\n", kPartitions / 2,
-             absl::ToInt64Milliseconds(published - began), absl::ToInt64Milliseconds(followed - began));
-  // Some milliseconds, but for sanitizers and busy machines.
-  EXPECT_LT(published - began, absl::Seconds(kSanitized ? 5 : 1));
+  fmt::print("{} new leaders: published after {:.3f} s, followed after {:.3f} s of processor time\n",
+             kPartitions / 2, published_s, ProcessorSeconds() - began_s);
+  // Publishing usually takes less than a tenth of this limit.
+  EXPECT_LT(published_s, kSanitized ? 5 : 1);
 }
 
 TEST_F(ReplicaSetTest, OtherBrokersSettingsAreNotTakenOver) {

@@ -14,6 +14,7 @@
 #include "broker/storage/test_batches.h"
 #include "lib/env/posix/test_seed.h"
 #include "lib/env/sim/run_in_world.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::replica {
 namespace {
@@ -207,7 +208,7 @@ class History {
 
 TEST(TruncationPropertyTest, LogsConverge) {
   const uint64_t first = env::TestSeed();
-  for (uint64_t seed = first; seed < first + 150; ++seed) {
+  for (uint64_t seed = first; seed < first + Scaled<uint64_t>(50, 150); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     History history(seed);
     history.Play();

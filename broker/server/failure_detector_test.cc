@@ -36,9 +36,9 @@ class FailureDetectorTest : public testing::Test {
     Register(Uuid(7, 7), 0);
   }
   void TearDown() override {
-    // What was accepted belongs to the executor's thread.
-    node_.Await(Drop(&accepted_));
+    // The accepted connections belong to the executor's thread, and none may arrive after they are closed.
     listener_.reset();
+    node_.Await(Drop(&accepted_));
   }
   static env::Task<bool> Drop(std::vector<std::unique_ptr<env::Connection>>* accepted) {
     accepted->clear();

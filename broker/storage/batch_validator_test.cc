@@ -5,6 +5,7 @@
 #include <random>
 
 #include "broker/storage/test_batches.h"
+#include "lib/env/posix/test_seed.h"
 #include "lib/kafka/compression.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/record_batch_builder.h"
@@ -179,7 +180,7 @@ TEST_F(BatchValidatorTest, OldProduceVersionsCantUseZstd) {
 }
 
 TEST_F(BatchValidatorTest, RandomBytesAreRefused) {
-  const unsigned seed = std::random_device()();
+  const auto seed = static_cast<unsigned>(env::TestSeed());
   SCOPED_TRACE(seed);
   std::mt19937 random(seed);
   const std::string good = SimpleBatch(5, kNow);

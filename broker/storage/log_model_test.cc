@@ -10,8 +10,10 @@
 #include "broker/storage/test_batches.h"
 #include "broker/storage/test_clock.h"
 #include "broker/storage/test_directory.h"
+#include "lib/env/posix/test_seed.h"
 #include "lib/env/sim/sim_disk.h"
 #include "lib/env/sim/sim_file_system.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::storage {
 namespace {
@@ -241,12 +243,8 @@ class Simulation {
 };
 
 TEST(LogModelTest, BehavesAsTheModel) {
-  uint64_t seed = std::random_device()();
-  int rounds = 60;
-  if (const char* given = std::getenv("DOHLE_SEED")) {
-    seed = std::strtoull(given, nullptr, 10);
-    rounds = 1;
-  }
+  const uint64_t seed = env::TestSeed();
+  const int rounds = NumberFromEnvironment("DOHLE_SEED") ? 1 : Scaled(20, 60);
   for (int round = 0; round < rounds && !::testing::Test::HasFailure(); ++round) {
     SCOPED_TRACE("DOHLE_SEED=" + std::to_string(seed + static_cast<uint64_t>(round)));
     Simulation(seed + static_cast<uint64_t>(round)).Run(400);

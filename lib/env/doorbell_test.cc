@@ -20,9 +20,8 @@ class DoorbellTest : public testing::Test {
   void Start(absl::Duration timeout, int times = 1) {
     Spawn(*posix_.env().executors[0], Hear(&bell_, timeout, times, &done_));
   }
-  bool Ended(std::chrono::seconds limit) {
-    return done_.get_future().wait_for(limit) == std::future_status::ready;
-  }
+  // The limit only detects a hang.
+  bool Ended() { return done_.get_future().wait_for(std::chrono::minutes(1)) == std::future_status::ready; }
   Doorbell bell_;
   std::promise<void> done_;
   PosixEnv posix_;
@@ -32,18 +31,18 @@ TEST_F(DoorbellTest, ARingBeforeTheWaitIsHeard) {
   bell_.Ring();
   bell_.Ring();
   Start(absl::InfiniteDuration());
-  EXPECT_TRUE(Ended(std::chrono::seconds(10)));
+  EXPECT_TRUE(Ended());
 }
 
 TEST_F(DoorbellTest, ARingEndsTheWait) {
   Start(absl::InfiniteDuration());
   bell_.Ring();
-  EXPECT_TRUE(Ended(std::chrono::seconds(10)));
+  EXPECT_TRUE(Ended());
 }
 
 TEST_F(DoorbellTest, TheWaitEndsByTimeAsWell) {
   Start(absl::Milliseconds(1), 3);
-  EXPECT_TRUE(Ended(std::chrono::seconds(10)));
+  EXPECT_TRUE(Ended());
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <random>
 #include <utility>
 #include <vector>
+#include "lib/env/posix/test_seed.h"
 
 namespace dohle::env {
 namespace {
@@ -41,7 +42,7 @@ TEST(TimerQueue, CancelDestroysTheWorkAndToleratesStaleIds) {
 }
 
 TEST(TimerQueue, BehavesLikeASortedMap) {
-  const uint64_t seed = std::random_device()();
+  const uint64_t seed = TestSeed();
   SCOPED_TRACE(testing::Message() << "seed " << seed);
   std::mt19937_64 random(seed);
   TimerQueue queue;

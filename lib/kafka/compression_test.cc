@@ -5,6 +5,7 @@
 #include <snappy.h>
 
 #include <random>
+#include "tests/support/test_scale.h"
 
 namespace dohle::kafka {
 namespace {
@@ -55,7 +56,7 @@ TEST_P(CodecTest, StreamsInPiecesOfAnySize) {
 }
 
 TEST_P(CodecTest, BoundsItsOutput) {
-  const std::string zeros(10 << 20, '\0');
+  const std::string zeros(Scaled(2 << 20, 10 << 20), '\0');
   const std::string bomb = *Compress(GetParam(), zeros);
   EXPECT_EQ(Decompress(GetParam(), bomb, 1 << 20).status().code(), absl::StatusCode::kResourceExhausted);
   EXPECT_TRUE(Decompress(GetParam(), bomb, zeros.size()).ok());

@@ -14,6 +14,7 @@
 #include "lib/env/run_and_wait.h"
 #include "operator/k8s/object.h"
 #include "operator/k8s/rest_client.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::k8s {
 namespace {
@@ -65,6 +66,9 @@ class RestClientTlsTest : public ::testing::Test {
     Issue("server", "ca", "subjectAltName=IP:127.0.0.1,DNS:kubernetes.default.svc");
     Issue("elsewhere", "ca", "subjectAltName=DNS:elsewhere.example");
     Issue("me", "ca", "extendedKeyUsage=clientAuth");
+    // cpprestsdk parses the machine's certificate bundle for every connection, which takes far longer than
+    // the handshake. A bundle with one unrelated authority takes its place, except at full scale.
+    if (!FullScale()) setenv("SSL_CERT_FILE", (folder_ + "/other.crt").c_str(), 1);
   }
   static void TearDownTestSuite() { std::filesystem::remove_all(folder_); }
 
@@ -143,9 +147,8 @@ TEST_F(RestClientTlsTest, HandshakesKeepLittleMemory) {
   ServerAccess access;
   access.server = server.url("127.0.0.1");
   access.ca = Pem("ca.crt");
-  const char* asked = std::getenv("DOHLE_TLS_HANDSHAKES");
-  const size_t handshakes = asked == nullptr ? 100 : std::strtoul(asked, nullptr, 10);
-  for (int i = 0; i < 50; ++i) ASSERT_EQ(Seen(access), "nobody");
+  const size_t handshakes = NumberFromEnvironment("DOHLE_TLS_HANDSHAKES").value_or(Scaled(20, 100));
+  for (int i = 0; i < Scaled(20, 50); ++i) ASSERT_EQ(Seen(access), "nobody");
   const size_t before = ResidentBytes();
   for (size_t i = 0; i < handshakes; ++i) ASSERT_EQ(Seen(access), "nobody");
   const size_t after = ResidentBytes();

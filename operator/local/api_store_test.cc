@@ -9,6 +9,7 @@
 #include "lib/env/sim/sim_world.h"
 #include "operator/k8s/object.h"
 #include "operator/local/testing/store_fixture.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::local {
 namespace {
@@ -409,17 +410,19 @@ TEST_F(ApiStoreTest, EventsAreForgottenAfterAnHour) {
 }
 
 TEST_F(ApiStoreTest, TheLogIsRewrittenBeforeItGrowsWithoutEnd) {
+  // The log is first rewritten when it has grown by 8 MiB. Each update adds 100 kB.
+  const int updates = Scaled(90, 300);
   const std::string filler(100'000, 'x');
-  for (int i = 0; i < 300; ++i) {
+  for (int i = 0; i < updates; ++i) {
     ASSERT_TRUE(
         Do(store().Apply(k8s::kConfigMaps, ConfigMap("a", {{"i", std::to_string(i) + filler}}), {"one"}))
             .ok());
   }
   const std::string log = node().env().file_system.ReadWhole("/state/objects.log").value();
-  EXPECT_LT(log.size(), 20'000'000u);
+  EXPECT_LT(log.size(), Scaled(6'000'000u, 20'000'000u));
   Restart();
   EXPECT_THAT(Do(store().Get(k8s::kConfigMaps, {"default", "a"})).value()["data"]["i"].get<std::string>(),
-              HasSubstr("299x"));
+              HasSubstr(std::to_string(updates - 1) + "x"));
 }
 
 }  // namespace

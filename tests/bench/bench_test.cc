@@ -4,6 +4,7 @@
 #include <random>
 
 #include "lib/base/crc32c.h"
+#include "lib/env/posix/test_seed.h"
 #include "tests/bench/histogram.h"
 #include "tests/bench/wire.h"
 
@@ -58,7 +59,7 @@ TEST(Answers, TruncatedOnesAreNone) {
 }
 
 TEST(Answers, NoBytesHurtTheReader) {
-  const unsigned seed = std::random_device()();
+  const auto seed = static_cast<unsigned>(env::TestSeed());
   SCOPED_TRACE(seed);
   std::minstd_rand random(seed);
   for (int i = 0; i < 20'000; ++i) {

@@ -7,11 +7,11 @@ add_executable(kafka_vectors_test codec/vectors_test.cc)
 target_link_libraries(kafka_vectors_test PRIVATE dohle_options kafka GTest::gtest GTest::gtest_main)
 add_test(NAME kafka_codec_conformance
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/codec/run.sh $<TARGET_FILE:kafka_vectors_test> ${CMAKE_BINARY_DIR}/kafka_vectors)
-set_tests_properties(kafka_codec_conformance PROPERTIES LABELS conformance TIMEOUT 900)
+set_tests_properties(kafka_codec_conformance PROPERTIES LABELS "conformance;long" TIMEOUT 900)
 add_executable(config_dump config/config_dump.cc)
 target_link_libraries(config_dump PRIVATE broker_config)
 add_test(NAME kafka_config_conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/config/run.sh $<TARGET_FILE:config_dump>)
-set_tests_properties(kafka_config_conformance PROPERTIES LABELS conformance TIMEOUT 900)
+set_tests_properties(kafka_config_conformance PROPERTIES LABELS "conformance;long" TIMEOUT 900)
 
 # What the operator writes for its brokers, read by a broker.
 dohle_test(operator_server_properties_test

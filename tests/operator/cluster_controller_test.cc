@@ -11,6 +11,7 @@
 
 #include "operator/resources/pod_parts.h"
 #include "tests/operator/cluster_world.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::tests {
 namespace {
@@ -405,7 +406,7 @@ TEST_P(ClusterControllerTest, ABrokerWaitsForItsRack) {
   EXPECT_EQ(started_, 2);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ClusterControllerTest, testing::Range<uint64_t>(1, 7));
+INSTANTIATE_TEST_SUITE_P(Seeds, ClusterControllerTest, testing::ValuesIn(Seeds(1, 6)));
 
 }  // namespace
 }  // namespace dohle::tests

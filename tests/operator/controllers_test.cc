@@ -8,6 +8,7 @@
 #include <string>
 
 #include "tests/operator/scale_world.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::tests {
 namespace {
@@ -239,7 +240,7 @@ TEST_P(ControllersTest, ALostClaimIsAnotherVoter) {
   ExpectNoHarm();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ControllersTest, testing::Range<uint64_t>(1, 9));
+INSTANTIATE_TEST_SUITE_P(Seeds, ControllersTest, testing::ValuesIn(Seeds(1, 8)));
 
 }  // namespace
 }  // namespace dohle::tests

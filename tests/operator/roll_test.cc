@@ -10,6 +10,7 @@
 #include <string>
 
 #include "tests/operator/scale_world.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::tests {
 namespace {
@@ -107,7 +108,7 @@ TEST_P(RollTest, ThroughFaultsAndRestartsOfTheOperatorNothingLacksReplicas) {
   EXPECT_EQ(faulty_->writes(), writes) << "nothing changes, yet something is written";
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, RollTest, testing::Range<uint64_t>(1, 7));
+INSTANTIATE_TEST_SUITE_P(Seeds, RollTest, testing::ValuesIn(Seeds(1, 6)));
 
 }  // namespace
 }  // namespace dohle::tests

@@ -11,6 +11,7 @@
 #include "operator/runtime/informer.h"
 #include "operator/runtime/leader_election.h"
 #include "tests/operator/api_world.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::tests {
 namespace {
@@ -148,7 +149,7 @@ TEST_P(RuntimeTest, AnUnansweredRequestCostsNoLeadership) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, RuntimeTest, testing::Range<uint64_t>(1, 9));
+INSTANTIATE_TEST_SUITE_P(Seeds, RuntimeTest, testing::ValuesIn(Seeds(2, 8)));
 
 }  // namespace
 }  // namespace dohle::tests

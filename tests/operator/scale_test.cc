@@ -7,6 +7,7 @@
 #include <string>
 
 #include "tests/operator/scale_world.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::tests {
 namespace {
@@ -288,7 +289,7 @@ TEST_P(ScaleTest, ALostClaimIsAnotherVoter) {
   ExpectNoHarm();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ScaleTest, testing::Range<uint64_t>(1, 9));
+INSTANTIATE_TEST_SUITE_P(Seeds, ScaleTest, testing::ValuesIn(Seeds(1, 8)));
 
 }  // namespace
 }  // namespace dohle::tests

@@ -4,7 +4,7 @@ dohle_library(sim_workload
   DEPS broker kafka_client env_sim)
 
 dohle_test(sim_test SRCS sim_test.cc DEPS sim_workload LABELS sim TIMEOUT 3600)
-dohle_test(sim_rules_test SRCS sim_rules_test.cc DEPS sim_workload LABELS sim TIMEOUT 3600)
+dohle_test(sim_rules_test SRCS sim_rules_test.cc DEPS sim_workload LABELS sim long TIMEOUT 3600)
 # They allocate all the time, a world for each core. The C library's allocator, which suits the broker better, takes a quarter more of their
 # time. The sanitizers bring their own.
 if(NOT DOHLE_SANITIZE AND NOT DOHLE_FUZZ)

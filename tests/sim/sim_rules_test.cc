@@ -14,8 +14,8 @@
 #include "broker/replica/rules.h"
 #include "lib/base/log.h"
 #include "lib/base/test_sanitized.h"
-#include "tests/sim/core_time.h"
 #include "tests/sim/scenario.h"
+#include "tests/support/processor_time.h"
 
 namespace dohle::sim {
 namespace {
@@ -47,10 +47,10 @@ void Search(const Lack& lack, double most_seconds) {
   ClusterOptions options;
   options.nodes = lack.nodes;
   for (bool* rule : lack.rules) *rule = false;
-  const double began = SecondsOfThisThread();
+  const double began = ProcessorSeconds();
   for (uint64_t seed = 1;; ++seed) {
     const RunResult result = RunSeed(seed, options, CalmMinutes::kNever);
-    const double seconds = SecondsOfThisThread() - began;
+    const double seconds = ProcessorSeconds() - began;
     ASSERT_LT(seconds, most_seconds) << "nothing is found in time without " << lack.of << ", by " << seed
                                      << " seeds";
     if (result.violations.empty()) continue;

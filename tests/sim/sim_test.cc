@@ -18,14 +18,16 @@
 #include <cstdlib>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "lib/base/check.h"
 #include "lib/base/log.h"
-#include "tests/sim/core_time.h"
 #include "tests/sim/scenario.h"
+#include "tests/support/processor_time.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::sim {
 namespace {
@@ -37,14 +39,8 @@ int g_nodes = 1;
 
 // A broken invariant aborts: which seed it was must be known then, too.
 void SayTheSeed(int) {
-  std::fprintf(stderr, "aborted; repeat with DOHLE_SIM_NODES=%d DOHLE_SEED=%llu build/bin/sim_test\n",
+  std::fprintf(stderr, "aborted; repeat with DOHLE_SIM_NODES=%d DOHLE_SEED=%llu tests/run sim_test\n",
                g_nodes, static_cast<unsigned long long>(g_seed));
-}
-
-std::optional<uint64_t> FromEnvironment(const char* name) {
-  const char* text = std::getenv(name);
-  if (text == nullptr || *text == '\0') return std::nullopt;
-  return std::strtoull(text, nullptr, 10);
 }
 
 RunResult RunOne(uint64_t seed, int nodes, CalmMinutes calm = CalmMinutes::kNowAndThen) {
@@ -57,13 +53,14 @@ RunResult RunOne(uint64_t seed, int nodes, CalmMinutes calm = CalmMinutes::kNowA
 
 struct Size {
   int nodes;
-  uint64_t seeds_of_every_day;
+  uint64_t quick_seeds;
+  uint64_t full_seeds;
   double part_of_time;
 };
 
 void SetUpLog() {
   log::SetProgramToStderr();
-  log::SetLevel(FromEnvironment("DOHLE_SEED") ? log::Level::kDebug : log::Level::kError);
+  log::SetLevel(NumberFromEnvironment("DOHLE_SEED") ? log::Level::kDebug : log::Level::kError);
   std::signal(SIGABRT, &SayTheSeed);
 }
 
@@ -72,8 +69,8 @@ class SimTest : public testing::TestWithParam<Size> {
   SimTest() { SetUpLog(); }
   void SetUp() override {
     // One seed is that of one size: a node alone unless it is said.
-    const uint64_t every = FromEnvironment("DOHLE_SEED") ? 1 : static_cast<uint64_t>(GetParam().nodes);
-    if (FromEnvironment("DOHLE_SIM_NODES").value_or(every) != static_cast<uint64_t>(GetParam().nodes))
+    const uint64_t every = NumberFromEnvironment("DOHLE_SEED") ? 1 : static_cast<uint64_t>(GetParam().nodes);
+    if (NumberFromEnvironment("DOHLE_SIM_NODES").value_or(every) != static_cast<uint64_t>(GetParam().nodes))
       GTEST_SKIP();
   }
 };
@@ -86,13 +83,13 @@ struct Extent {
 };
 
 Extent ExtentOf(const Size& size) {
-  const auto only = FromEnvironment("DOHLE_SEED");
+  const auto only = NumberFromEnvironment("DOHLE_SEED");
   if (only) return {*only, 1, std::nullopt};
   Extent extent;
-  extent.first = FromEnvironment("DOHLE_SIM_FIRST").value_or(1);
-  extent.seeds = FromEnvironment("DOHLE_SIM_SEEDS").value_or(size.seeds_of_every_day);
-  if (const auto seconds = FromEnvironment("DOHLE_SIM_SECONDS")) {
-    const double part = FromEnvironment("DOHLE_SIM_NODES") ? 1 : size.part_of_time;
+  extent.first = NumberFromEnvironment("DOHLE_SIM_FIRST").value_or(1);
+  extent.seeds = NumberFromEnvironment("DOHLE_SIM_SEEDS").value_or(Scaled(size.quick_seeds, size.full_seeds));
+  if (const auto seconds = NumberFromEnvironment("DOHLE_SIM_SECONDS")) {
+    const double part = NumberFromEnvironment("DOHLE_SIM_NODES") ? 1 : size.part_of_time;
     extent.seeds = UINT64_MAX - extent.first;
     extent.end = Clock::now() +
                  std::chrono::milliseconds(static_cast<int64_t>(static_cast<double>(*seconds) * 1e3 * part));
@@ -103,7 +100,7 @@ Extent ExtentOf(const Size& size) {
 std::string Describe(uint64_t seed, int nodes, const RunResult& result) {
   std::string text = fmt::format("seed {}:\n", seed);
   for (const std::string& violation : result.violations) text += "  " + violation + "\n";
-  return text + fmt::format("faults:\n{}{}\nrepeat with DOHLE_SIM_NODES={} DOHLE_SEED={} build/bin/sim_test",
+  return text + fmt::format("faults:\n{}{}\nrepeat with DOHLE_SIM_NODES={} DOHLE_SEED={} tests/run sim_test",
                             result.faults, result.summary, nodes, seed);
 }
 
@@ -118,18 +115,18 @@ struct Share {
 // Every `jobs`th seed from `first` on, until there is none left, no time left, or one has failed.
 Share RunShare(const Extent& extent, int nodes, uint64_t first, uint64_t jobs) {
   Share share;
-  const double before_s = SecondsOfThisThread();
+  const double before_s = ProcessorSeconds();
   for (uint64_t i = first; i < extent.seeds && share.failure.empty(); i += jobs) {
     if (extent.end && Clock::now() >= *extent.end) break;
     const uint64_t seed = extent.first + i;
     const RunResult result = RunOne(seed, nodes);
     ++share.runs;
     share.simulated_s += absl::ToDoubleSeconds(result.simulated);
-    if (FromEnvironment("DOHLE_SEED"))
+    if (NumberFromEnvironment("DOHLE_SEED"))
       fmt::print("{}{}\ntrace {:016x}\n", result.faults, result.summary, result.trace);
     if (!result.violations.empty()) share.failure = Describe(seed, nodes, result);
   }
-  share.core_s = SecondsOfThisThread() - before_s;
+  share.core_s = ProcessorSeconds() - before_s;
   return share;
 }
 
@@ -197,21 +194,25 @@ TEST_P(SimTest, PromisesAreKept) {
   const Extent extent = ExtentOf(GetParam());
   // Tests run beside each other; who searches for long has the machine.
   const uint64_t jobs = extent.end ? std::max(1U, std::thread::hardware_concurrency()) : 1;
-  Search(extent, GetParam().nodes, std::max<uint64_t>(1, FromEnvironment("DOHLE_SIM_JOBS").value_or(jobs)));
+  Search(extent, GetParam().nodes,
+         std::max<uint64_t>(1, NumberFromEnvironment("DOHLE_SIM_JOBS").value_or(jobs)));
 }
 
 TEST_P(SimTest, ASeedIsARun) {
   // What holds for three holds for more.
-  if (FromEnvironment("DOHLE_SEED") || GetParam().nodes > 3) GTEST_SKIP();
+  if (NumberFromEnvironment("DOHLE_SEED") || GetParam().nodes > 3) GTEST_SKIP();
   const int nodes = GetParam().nodes;
-  for (const uint64_t seed : {3, 4})
-    EXPECT_EQ(RunOne(seed, nodes).trace, RunOne(seed, nodes).trace) << "seed " << seed;
-  EXPECT_NE(RunOne(3, nodes).trace, RunOne(4, nodes).trace);
+  std::set<uint64_t> traces;
+  for (const uint64_t seed : Seeds(1, 2, /*first=*/3)) {
+    const uint64_t trace = RunOne(seed, nodes).trace;
+    EXPECT_EQ(RunOne(seed, nodes).trace, trace) << "seed " << seed;
+    EXPECT_TRUE(traces.insert(trace).second) << "two seeds have the same trace";
+  }
 }
 
 // Each has found a bug once.
 TEST(SeedsThatFoundTest, FindNothingAnyMore) {
-  if (FromEnvironment("DOHLE_SEED") || FromEnvironment("DOHLE_SIM_NODES")) GTEST_SKIP();
+  if (NumberFromEnvironment("DOHLE_SEED") || NumberFromEnvironment("DOHLE_SIM_NODES")) GTEST_SKIP();
   SetUpLog();
   struct Found {
     int nodes;
@@ -237,14 +238,15 @@ TEST(SeedsThatFoundTest, FindNothingAnyMore) {
     const RunResult result = RunOne(found.seed, found.nodes, CalmMinutes::kNever);
     for (const std::string& violation : result.violations) {
       ADD_FAILURE() << found.bug << "; " << violation << "\nrepeat with DOHLE_SIM_NODES=" << found.nodes
-                    << " DOHLE_SEED=" << found.seed << " build/bin/sim_test";
+                    << " DOHLE_SEED=" << found.seed << " tests/run sim_test";
     }
   }
 }
 
 INSTANTIATE_TEST_SUITE_P(Nodes, SimTest,
-                         testing::Values(Size{1, 20, 0.1}, Size{2, 4, 0.1}, Size{3, 20, 0.4}, Size{4, 2, 0.1},
-                                         Size{5, 3, 0.15}, Size{6, 1, 0.05}, Size{7, 2, 0.1}),
+                         testing::Values(Size{1, 2, 20, 0.1}, Size{2, 1, 4, 0.1}, Size{3, 2, 20, 0.4},
+                                         Size{4, 1, 2, 0.1}, Size{5, 1, 3, 0.15}, Size{6, 1, 1, 0.05},
+                                         Size{7, 1, 2, 0.1}),
                          [](const auto& size) { return fmt::format("{}", size.param.nodes); });
 
 }  // namespace

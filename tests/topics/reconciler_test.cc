@@ -8,6 +8,7 @@
 
 #include "lib/base/log.h"
 #include "lib/env/posix/test_seed.h"
+#include "tests/support/test_scale.h"
 #include "tests/topics/world.h"
 
 namespace dohle::sim {
@@ -246,8 +247,7 @@ TEST_F(ReconcilerTest, AnOutageThatCouldNotBeToldIsForgotten) {
 // --- many Topics
 
 TEST(ManyTopicsTest, ConvergeFromNothing) {
-  const char* asked = std::getenv("DOHLE_TOPICS");
-  const int n = asked == nullptr ? 1000 : std::atoi(asked);
+  const int n = static_cast<int>(NumberFromEnvironment("DOHLE_TOPICS").value_or(Scaled(200, 1000)));
   TopicsWorld world(3);
   for (int i = 0; i < n; ++i) world.Apply(fmt::format("t{:05}", i), 1, {{"retention.ms", "100000"}});
   world.StartOperator();
@@ -341,17 +341,7 @@ TEST_P(FaultsTest, ConvergesAndActsOnce) {
   world.StopOperator();
 }
 
-// DOHLE_SIM_SEEDS=n runs n of them, counted from DOHLE_SIM_FIRST.
-uint64_t FromEnvironment(const char* name, uint64_t fallback) {
-  const char* text = std::getenv(name);
-  return text == nullptr ? fallback : std::strtoull(text, nullptr, 10);
-}
-const uint64_t kFirst = FromEnvironment("DOHLE_SIM_FIRST", 1);
-constexpr uint64_t kSeedsOfEveryDay = 20;
-
-INSTANTIATE_TEST_SUITE_P(Seeds, FaultsTest,
-                         testing::Range<uint64_t>(kFirst, kFirst + FromEnvironment("DOHLE_SIM_SEEDS",
-                                                                                   kSeedsOfEveryDay)),
+INSTANTIATE_TEST_SUITE_P(Seeds, FaultsTest, testing::ValuesIn(SimulationSeeds(4, 20)),
                          [](const auto& seed) { return fmt::format("seed_{}", seed.param); });
 
 }  // namespace

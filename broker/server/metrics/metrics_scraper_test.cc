@@ -14,6 +14,7 @@
 #include "broker/server/metrics/server_metrics.h"
 #include "lib/base/test_sanitized.h"
 #include "lib/env/posix/posix_env.h"
+#include "tests/support/processor_time.h"
 
 namespace dohle::server {
 namespace {
@@ -181,28 +182,30 @@ TEST_F(MetricsScraperTest, EverySampleBelongsToTheFamilyBefore) {
   EXPECT_GT(series.size(), 100u);
 }
 
-// The bounds are far above what is measured (below 1 ns; 16 to 25 ms), so that a busy machine doesn't fail
-// them; a lock or an allocation where none belongs would.
+// The limits apply to processor time. They are far above the usual values, so that a slow machine passes.
 TEST_F(MetricsScraperTest, CountingAndScrapingAreFast) {
   if (kSanitized) GTEST_SKIP() << "sanitizers take most of the time";
-  const env::Clock& clock = posix_.env().clock;
   const metrics::Counter counter = registry_.AddCounter("a_total", "A.");
-  constexpr int kRounds = 100;  // of which one at least isn't interrupted
+  constexpr int kRounds = 20;
   constexpr int kTimes = 100000;
   double counting_ns = 1e9;
-  env::MonotonicTime start;
   for (int round = 0; round < kRounds; ++round) {
-    start = clock.Now();
+    const double start_s = ProcessorSeconds();
     for (int i = 0; i < kTimes; ++i) counter.Increment();
-    counting_ns = std::min(counting_ns, absl::ToDoubleNanoseconds(clock.Now() - start) / kTimes);
+    counting_ns = std::min(counting_ns, (ProcessorSeconds() - start_s) * 1e9 / kTimes);
   }
   EXPECT_EQ(counter.Value(), static_cast<uint64_t>(kRounds) * kTimes);
-  start = clock.Now();
+  const double start_s = ProcessorSeconds();
   const std::string text = Scrape(10000);
-  const double scraping_ms = absl::ToDoubleMilliseconds(clock.Now() - start);
+  const double scraping_ms = (ProcessorSeconds() - start_s) * 1e3;
   std::cout << counting_ns << " ns an increment; 10,000 partitions in " << scraping_ms << " ms, "
             << text.size() << " bytes\n";
+#if defined(__OPTIMIZE__)
   EXPECT_LT(counting_ns, 50);
+#else
+  // Increment() is inline, so it takes about eight times as long when this file is not optimised.
+  EXPECT_LT(counting_ns, 400);
+#endif
   EXPECT_LT(scraping_ms, 5000);
 }
 

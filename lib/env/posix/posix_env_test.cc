@@ -47,13 +47,20 @@ TEST(PosixEnv, TimersRunInOrderAndNotBeforeTheirTime) {
   std::vector<int> order;
   std::promise<absl::Duration> done;
   executor->Post([&] {
-    const MonotonicTime begun = clock.Now();
-    executor->RunAfter(absl::Milliseconds(20), [&, begun] {
-      order.push_back(3);
-      done.set_value(clock.Now() - begun);
-    });
-    executor->RunAfter(absl::Milliseconds(5), [&] { order.push_back(2); });
-    executor->RunAfter(absl::ZeroDuration(), [&] { order.push_back(1); });
+    // Each delay counts from its own call. If the thread is preempted between the calls, the deadlines can be
+    // in another order, so the timers are set again.
+    for (;;) {
+      const MonotonicTime begun = clock.Now();
+      const TimerId timers[] = {executor->RunAfter(absl::Milliseconds(20),
+                                                   [&, begun] {
+                                                     order.push_back(3);
+                                                     done.set_value(clock.Now() - begun);
+                                                   }),
+                                executor->RunAfter(absl::Milliseconds(5), [&] { order.push_back(2); }),
+                                executor->RunAfter(absl::ZeroDuration(), [&] { order.push_back(1); })};
+      if (clock.Now() - begun < absl::Milliseconds(5)) break;
+      for (const TimerId timer : timers) executor->Cancel(timer);
+    }
     const TimerId cancelled = executor->RunAfter(absl::Milliseconds(1), [&] { order.push_back(-1); });
     executor->Cancel(cancelled);
     executor->RunAfter(absl::InfiniteDuration(), [&] { order.push_back(-2); });
@@ -202,8 +209,11 @@ TEST(PosixEnv, RandomDiffersBetweenThreads) {
 
 TEST(PosixEnv, ClockAgreesWithTheSystem) {
   PosixEnv posix(Small(1));
-  const int64_t now_ms = absl::ToUnixMillis(absl::Now());
-  EXPECT_NEAR(static_cast<double>(posix.env().clock.WallTimeMs()), static_cast<double>(now_ms), 2000);
+  const int64_t earlier_ms = absl::ToUnixMillis(absl::Now());
+  const int64_t wall_ms = posix.env().clock.WallTimeMs();
+  const int64_t later_ms = absl::ToUnixMillis(absl::Now());
+  EXPECT_GE(wall_ms, earlier_ms - 2000);
+  EXPECT_LE(wall_ms, later_ms + 2000);
   const MonotonicTime before = posix.env().clock.Now();
   EXPECT_LE(before, posix.env().clock.Now());
 }

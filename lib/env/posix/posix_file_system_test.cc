@@ -3,12 +3,16 @@
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sys/resource.h>
+#include <sys/uio.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdlib>
 #include <filesystem>
 #include <numeric>
+
+#include "lib/env/posix/unique_fd.h"
 
 namespace dohle::env {
 namespace {
@@ -32,6 +36,15 @@ class PosixFileSystemTest : public testing::Test {
   std::string root_;
 };
 
+// Returns whether the file system can read from the page cache without waiting. Some, such as overlayfs,
+// cannot.
+bool SupportsReadsWithoutWaiting(const std::string& path) {
+  const UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  char byte = 0;
+  const iovec part{&byte, 1};
+  return ::preadv2(fd.get(), &part, 1, 0, RWF_NOWAIT) >= 0 || (errno != EOPNOTSUPP && errno != ENOSYS);
+}
+
 TEST_F(PosixFileSystemTest, WritesGatheredAndReadsBack) {
   auto file = MustOpen("a", OpenMode::kCreateExclusive);
   const std::vector<std::string_view> parts = {"one", "", "two", "three"};
@@ -42,10 +55,13 @@ TEST_F(PosixFileSystemTest, WritesGatheredAndReadsBack) {
   EXPECT_EQ(*file->ReadAt(2, buffer.data(), buffer.size()), 11u);
   EXPECT_EQ(buffer.substr(0, 11), "onetwothree");
   EXPECT_EQ(*file->ReadAt(13, buffer.data(), buffer.size()), 0u);
-  auto cached = file->ReadAtIfCached(2, buffer.data(), 3);
-  ASSERT_TRUE(cached.ok()) << cached.status();  // just written, so in the page cache
-  EXPECT_EQ(buffer.substr(0, 3), "one");
-  EXPECT_TRUE(absl::IsUnavailable(file->ReadAtIfCached(13, buffer.data(), 3).status())) << "the end";
+  if (SupportsReadsWithoutWaiting(Path("a"))) {
+    auto cached = file->ReadAtIfCached(2, buffer.data(), 3);
+    ASSERT_TRUE(cached.ok())
+        << cached.status();  // The bytes were just written, so they are in the page cache.
+    EXPECT_EQ(buffer.substr(0, 3), "one");
+    EXPECT_TRUE(absl::IsUnavailable(file->ReadAtIfCached(13, buffer.data(), 3).status())) << "the end";
+  }
   ASSERT_TRUE(file->Truncate(5).ok());
   EXPECT_EQ(*file->Size(), 5u);
 }

@@ -17,6 +17,7 @@ import threading
 
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True  # Otherwise each body waits 40 ms for the acknowledgement of its headers.
     asked = threading.Event()
 
     def do_GET(self):

@@ -14,6 +14,7 @@
 
 #include "lib/env/posix/test_seed.h"
 #include "operator/reconcile/autoscaling/test_loads.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
@@ -250,9 +251,8 @@ TEST(BrokerDecider, DaysUnderNoiseTurnNoMoreThanTheLoad) {
   const uint64_t seed = env::TestSeed();
   std::mt19937_64 random(seed);
   std::uniform_real_distribution<double> share(0, 1);
-  constexpr int kRuns = 20;
   constexpr int kDays = 3;
-  for (int run = 0; run < kRuns; ++run) {
+  for (int run = 0; run < Scaled(3, 20); ++run) {
     const double peak = 4 + 7 * share(random);
     const double noise = 0.5 * share(random);
     const double gaps = 0.1 * share(random);
@@ -306,7 +306,7 @@ TEST(BrokerDecider, ARecordedLoadIsFollowedOnce) {
 TEST(BrokerDecider, DaysOfARecordedLoadTurnOnceUpAndOnceDown) {
   constexpr int kDays = 3;
   const LoadShape minutes = Replay(Recorded::kBytesInAndOut, 1, kPeriodMs);
-  for (const double peak : {4.0, 5.5, 7.0, 8.5, 10.0, 11.5}) {
+  for (const double peak : Scaled<std::vector<double>>({5.5, 10.0}, {4.0, 5.5, 7.0, 8.5, 10.0, 11.5})) {
     SCOPED_TRACE(peak);
     ClusterRun cluster(3);
     const LoadShape hours = WorkingDay(peak);

@@ -11,8 +11,10 @@
 #include <string>
 #include <vector>
 
+#include <random>
 #include "lib/env/posix/test_seed.h"
 #include "operator/reconcile/autoscaling/test_loads.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
@@ -195,8 +197,7 @@ TEST(PartitionDecider, DaysUnderNoiseTakeFewDecisions) {
   const uint64_t seed = env::TestSeed();
   std::mt19937_64 random(seed);
   std::uniform_real_distribution<double> share(0, 1);
-  constexpr int kRuns = 8;
-  for (int run = 0; run < kRuns; ++run) {
+  for (int run = 0; run < Scaled(1, 8); ++run) {
     const double peak = 2 + 40 * share(random);
     const double noise = 0.6 * share(random);
     const double gaps = 0.02 * share(random);
@@ -224,7 +225,7 @@ TEST(PartitionDecider, DaysUnderNoiseTakeFewDecisions) {
 // What real clients brought a broker, again and again: what it takes is found soon, and nothing is added
 // later.
 TEST(PartitionDecider, ARecordedLoadGrowsNothingOnceItIsKnown) {
-  for (const double mean : {0.5, 1.0, 3.0, 8.0, 20.0, 60.0}) {
+  for (const double mean : Scaled<std::vector<double>>({1.0, 20.0}, {0.5, 1.0, 3.0, 8.0, 20.0, 60.0})) {
     SCOPED_TRACE(mean);
     TopicRun topic(1, 1000);
     const LoadShape load = Replay(Recorded::kBytesIn, mean, kSecondMs);

@@ -108,7 +108,7 @@ void ExpectSound(const Topology& before, const Topology& after, const BalanceGoa
 }
 
 TEST(BalancePropertyTest, HardGoalsHoldAndNothingIsLeftToPlan) {
-  RunSeeds(400, [](Random& random) {
+  RunSeeds(30, 400, [](Random& random) {
     const Shape shape = RandomShape(random);
     const Topology topology = Make(random, shape);
     BalanceGoals goals;
@@ -130,7 +130,7 @@ TEST(BalancePropertyTest, HardGoalsHoldAndNothingIsLeftToPlan) {
 }
 
 TEST(BalancePropertyTest, DisksStayBelowTheirLimit) {
-  RunSeeds(200, [](Random& random) {
+  RunSeeds(20, 200, [](Random& random) {
     Shape shape = RandomShape(random);
     shape.brokers = 3 + Below(random, 8);
     Topology topology = Make(random, shape);
@@ -179,7 +179,7 @@ BalanceGoals Settle(Topology& topology) {
 }
 
 TEST(BalancePropertyTest, NewBrokersGetTheirShareAndNothingElseMoves) {
-  RunSeeds(100, [](Random& random) {
+  RunSeeds(4, 100, [](Random& random) {
     const Shape shape = Fine(random);
     Topology topology = Make(random, shape);
     const BalanceGoals goals = Settle(topology);
@@ -210,7 +210,7 @@ TEST(BalancePropertyTest, NewBrokersGetTheirShareAndNothingElseMoves) {
 }
 
 TEST(BalancePropertyTest, EmptyingMovesWhatIsThereAndNothingElse) {
-  RunSeeds(100, [](Random& random) {
+  RunSeeds(4, 100, [](Random& random) {
     Shape shape = Fine(random);
     shape.brokers += 2;
     Topology topology = Make(random, shape);
@@ -303,7 +303,7 @@ class Running {
 };
 
 TEST(BalancePropertyTest, WavesConvergeWhateverGoesDownInBetween) {
-  RunSeeds(80, [](Random& random) {
+  RunSeeds(3, 80, [](Random& random) {
     Shape shape = RandomShape(random);
     shape.brokers = 4 + Below(random, 6);
     Running running(Make(random, shape), random);
@@ -371,7 +371,7 @@ class Copied {
 
 // One after the other registers, partitions grow under load, and now and then one has a replica that lags.
 TEST(BalancePropertyTest, WhileAClusterGrowsNothingIsMovedTwice) {
-  RunSeeds(40, [](Random& random) {
+  RunSeeds(1, 40, [](Random& random) {
     const Shape shape = Fine(random);
     Topology topology = Make(random, shape);
     BalanceGoals goals = Settle(topology);
@@ -427,7 +427,7 @@ TEST(BalancePropertyTest, WhatWasCopiedMayMoveAgainOnceTheBalanceIsOver) {
 }
 
 TEST(BalancePropertyTest, WhatIsCalledOffComesBackWithoutMuchCopying) {
-  RunSeeds(100, [](Random& random) {
+  RunSeeds(2, 100, [](Random& random) {
     Shape shape = Fine(random);
     shape.brokers += 2;
     Topology topology = Make(random, shape);

@@ -65,11 +65,7 @@ Topology Spread(std::mt19937_64& random, int racks, int brokers) {
 }
 
 TEST(FairSharesTest, ANewBrokerSharesWhatItsRackHasAndLeadsAsMuchAsOthers) {
-  const char* only = std::getenv("DOHLE_SEED");
-  for (int seed = 1; seed <= 200 && !HasFailure(); ++seed) {
-    if (only != nullptr && seed != std::atoi(only)) continue;
-    SCOPED_TRACE(fmt::format("DOHLE_SEED={}", seed));
-    std::mt19937_64 random(static_cast<uint64_t>(seed));
+  RunSeeds(40, 200, [](std::mt19937_64& random) {
     const int racks = 2 + Below(random, 2), brokers = racks + Below(random, 6);
     Topology topology = Spread(random, racks, brokers);
     const BalanceGoals goals;
@@ -93,7 +89,7 @@ TEST(FairSharesTest, ANewBrokerSharesWhatItsRackHasAndLeadsAsMuchAsOthers) {
       expect_near(replicas[broker.id], partitions / in_rack[broker.rack]);
       expect_near(leaders[broker.id], partitions / static_cast<double>(topology.brokers.size()));
     }
-  }
+  });
 }
 
 }  // namespace

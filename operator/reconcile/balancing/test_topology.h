@@ -13,7 +13,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <random>
 #include <sstream>
@@ -26,6 +25,7 @@
 #include "operator/reconcile/balancing/balance_goals.h"
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/kafka/topology.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::reconcile {
 
@@ -34,16 +34,12 @@ inline int Below(std::mt19937_64& random, int bound) {
   return static_cast<int>(random() % static_cast<uint64_t>(std::max(1, bound)));
 }
 
-// Runs a test with the seeds 1 to `count`, or only with the seed in DOHLE_SEED. It stops at the first
-// failure.
-inline void RunSeeds(int count, void (*run)(std::mt19937_64& random)) {
-  const char* only = std::getenv("DOHLE_SEED");
-  // A sanitizer slows the planner down so much that only every fourth seed is run.
-  const int step = kSanitized && only == nullptr ? 4 : 1;
-  for (int seed = 1; seed <= count; seed += step) {
-    if (only != nullptr && seed != std::atoi(only)) continue;
+// Runs a test with each of Seeds(quick, full). It stops at the first failure.
+inline void RunSeeds(uint64_t quick, uint64_t full, void (*run)(std::mt19937_64& random)) {
+  // A sanitizer slows the planner down so much that only a quarter of all seeds is run.
+  for (const uint64_t seed : Seeds(quick, kSanitized ? full / 4 : full)) {
     SCOPED_TRACE(fmt::format("DOHLE_SEED={}", seed));
-    std::mt19937_64 random(static_cast<uint64_t>(seed));
+    std::mt19937_64 random(seed);
     run(random);
     if (testing::Test::HasFailure()) return;
   }

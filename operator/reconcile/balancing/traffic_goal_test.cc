@@ -84,7 +84,7 @@ std::vector<ClientTraffic> DivisibleTraffic(std::mt19937_64& random, int brokers
 }
 
 TEST(TrafficGoalTest, TrafficConvergesWhereThePartitionsAllowItAndIdleTopicsAreSpread) {
-  RunSeeds(300, [](std::mt19937_64& random) {
+  RunSeeds(30, 300, [](std::mt19937_64& random) {
     const int brokers = Below(random, 2) == 0 ? 3 : 5, replicas = 1 + Below(random, 3);
     Topology topology = EmptyCluster(brokers);
     AddRandomTopic(random, DivisibleTraffic(random, brokers, Below(random, 2) == 0), replicas, &topology);
@@ -97,7 +97,7 @@ TEST(TrafficGoalTest, TrafficConvergesWhereThePartitionsAllowItAndIdleTopicsAreS
 }
 
 TEST(TrafficGoalTest, EvenlyBusyTopicsAreAllSpread) {
-  RunSeeds(200, [](std::mt19937_64& random) {
+  RunSeeds(50, 200, [](std::mt19937_64& random) {
     const int brokers = 2 + Below(random, 5), replicas = std::min(brokers, 1 + Below(random, 3));
     Topology topology = EmptyCluster(brokers);
     for (int t = Below(random, 3); t >= 0; --t) {
@@ -113,7 +113,7 @@ TEST(TrafficGoalTest, EvenlyBusyTopicsAreAllSpread) {
 
 // Most of these loads cannot be balanced, which is when a planner is most tempted to chase noise.
 TEST(TrafficGoalTest, NoisySamplesOfASteadyLoadCauseNoFurtherMoves) {
-  RunSeeds(40, [](std::mt19937_64& random) {
+  RunSeeds(8, 40, [](std::mt19937_64& random) {
     const int brokers = Below(random, 2) == 0 ? 3 : 5;
     std::lognormal_distribution<double> skew(0, 0.6 * Below(random, 3) + 0.001);
     std::vector<ClientTraffic> truth(static_cast<size_t>(3 + Below(random, 12)));

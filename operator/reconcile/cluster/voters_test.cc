@@ -5,6 +5,7 @@
 
 #include <random>
 
+#include "lib/env/posix/test_seed.h"
 #include "operator/reconcile/cluster/test_topology.h"
 
 namespace dohle::reconcile {
@@ -149,7 +150,7 @@ TEST(VotersTest, AreSpreadOverRacks) {
 // From any voters to any wanted, through nodes that fall behind and come back: a majority is always there,
 // and it ends.
 TEST(VotersTest, ConvergesFromEverywhere) {
-  const auto seed = std::random_device{}();
+  const auto seed = static_cast<unsigned>(env::TestSeed());
   SCOPED_TRACE(seed);
   std::mt19937 random(seed);
   for (int round = 0; round < 2000; ++round) {

@@ -2,11 +2,11 @@
 
 #include <gtest/gtest.h>
 
-#include <ctime>
 #include <random>
 
 #include "lib/base/test_sanitized.h"
 #include "operator/reconcile/rolling/test_topology.h"
+#include "tests/support/processor_time.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -115,9 +115,9 @@ TEST(WaveTest, AHundredBrokersAndAHundredThousandPartitions) {
       }
       AddTopic(topology, "t" + std::to_string(t), min_isr, placement);
     }
-    const std::clock_t begin = std::clock();
+    const double begin_s = ProcessorSeconds();
     const Wave wave = NextWave(topology, All(100), 33);
-    const auto ms = (std::clock() - begin) * 1000 / CLOCKS_PER_SEC;
+    const auto ms = static_cast<int64_t>((ProcessorSeconds() - begin_s) * 1000);
     EXPECT_FALSE(wave.brokers.empty());
     fmt::print("min.insync.replicas {}: {} brokers at once, {} waves after, {} ms\n", min_isr,
                wave.brokers.size(), wave.waves_after, ms);

@@ -5,7 +5,7 @@
 # Needs Maven once, and a JDK.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
-program=$1 directory=$2 seed=${3:-${DOHLE_SEED:-$(date +%s%N)}}
+program=$1 directory=$2 seed=${3:-${DOHLE_SEED:-${DOHLE_FIRST_SEED:-1}}}
 echo "seed $seed (to repeat: DOHLE_SEED=$seed)"
 class_path=$("$root/tests/support/kafka_jars.sh")
 rm -rf "$directory"
