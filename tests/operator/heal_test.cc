@@ -8,9 +8,12 @@
 #include <string>
 
 #include "tests/operator/heal_world.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::tests {
 namespace {
+
+constexpr const char* kNeedsFullScale = "This test simulates a long wait. Run it with tests/run --full.";
 
 TEST_P(HealTest, ABrokerThatHangsIsRestartedOnce) {
   ASSERT_NO_FATAL_FAILURE(Begin(3));
@@ -21,12 +24,13 @@ TEST_P(HealTest, ABrokerThatHangsIsRestartedOnce) {
   ASSERT_TRUE(Ready({0, 1, 2}, absl::Seconds(40)));
   EXPECT_NE(UidOf(1), before);
   EXPECT_EQ(events_.Count("RestartHungBroker"), 1);
-  world_.RunFor(absl::Minutes(10));
+  world_.RunFor(absl::Minutes(Scaled(1, 10)));
   EXPECT_EQ(starts_, 4);
   ExpectNoHarm();
 }
 
 TEST_P(HealTest, OneThatHangsAgainAndAgainIsRestartedLessAndLess) {
+  if (!FullScale()) GTEST_SKIP() << kNeedsFullScale;
   ASSERT_NO_FATAL_FAILURE(Begin(3));
   sick_ = {2};
   kafka_.Fail(2);
@@ -46,7 +50,7 @@ TEST_P(HealTest, OnlyReported) {
   world_.RunFor(absl::Minutes(2));
   EXPECT_EQ(WhyDegraded(), "BrokerHung");
   const int64_t writes = faulty_->writes();
-  world_.RunFor(absl::Minutes(8));
+  world_.RunFor(absl::Minutes(Scaled(1, 8)));
   EXPECT_LE(faulty_->writes(), writes + 10) << "the status isn't to be written each second";
   EXPECT_EQ(UidOf(1), before);
   const Json step = Cluster()["status"]["plan"][0];
@@ -82,6 +86,7 @@ TEST_P(HealTest, APodOnALostNodeWaitsForSomebodyWhoKnowsThatItIsOff) {
 }
 
 TEST_P(HealTest, ABrokerThatIsStillHeardIsNotBuried) {
+  if (!FullScale()) GTEST_SKIP() << kNeedsFullScale;
   ASSERT_NO_FATAL_FAILURE(Begin(3));
   const std::string before = UidOf(1);
   dead_ = {1};  // its kubelet only
@@ -155,6 +160,7 @@ TEST_P(HealTest, ALocalVolumeOfALostNode) {
 
 // Its zone is full, or cordoned, when the Node that it was made for is long gone.
 TEST_P(HealTest, AVolumeInTheNetworkOutlivesItsNode) {
+  if (!FullScale()) GTEST_SKIP() << kNeedsFullScale;
   ASSERT_NO_FATAL_FAILURE(Begin(3));
   const std::string before = disks_[2];
   no_room_ = {2};
@@ -169,6 +175,7 @@ TEST_P(HealTest, AVolumeInTheNetworkOutlivesItsNode) {
 }
 
 TEST_P(HealTest, ANodeThatIsThereKeepsItsVolumes) {
+  if (!FullScale()) GTEST_SKIP() << kNeedsFullScale;
   local_volumes_ = true;
   ASSERT_NO_FATAL_FAILURE(Begin(3));
   const std::string before = disks_[2];
@@ -193,7 +200,7 @@ TEST_P(HealTest, ANodeThatIsThereKeepsItsVolumes) {
 TEST_P(HealTest, ThroughFaultsAndRestarts) {
   ASSERT_NO_FATAL_FAILURE(Begin(5, {{"healing", {{"replaceAfterSeconds", 30}}}}));
   Faults();
-  for (int round = 0; round < 6; ++round) {
+  for (int round = 0; round < Scaled(2, 6); ++round) {
     const auto id = static_cast<int32_t>(node_.env().random.Below(5));
     if (round % 2 == 1) {
       Damage(id);

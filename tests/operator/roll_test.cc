@@ -86,7 +86,7 @@ TEST_P(RollTest, ThroughFaultsAndRestartsOfTheOperatorNothingLacksReplicas) {
   kafka_.CreateTopic("pairs", 6, 2, 1);
   kafka_.CreateTopic("single", 2, 1);  // whose brokers go alone
   Faults(true);
-  for (int round = 0; round < 8; ++round) {
+  for (int round = 0; round < Scaled(3, 8); ++round) {
     // Whatever is under way is changed half-way, with or without the same operator.
     const char* const widths[] = {"1", "33%", "100%"};
     Ask(6, With(401 + round, widths[random.Below(3)]));
@@ -104,7 +104,7 @@ TEST_P(RollTest, ThroughFaultsAndRestartsOfTheOperatorNothingLacksReplicas) {
   ExpectNoHarm();
   world_.RunFor(absl::Minutes(2));
   const int64_t writes = faulty_->writes();
-  world_.RunFor(absl::Minutes(10));
+  world_.RunFor(absl::Minutes(Scaled(1, 10)));
   EXPECT_EQ(faulty_->writes(), writes) << "nothing changes, yet something is written";
 }
 
