@@ -59,6 +59,10 @@ def produce_internal_topic(t):
         produce(t, 9, "__consumer_offsets", ZERO, tombstone, acks)
     produce(t, 9, "__consumer_offsets", ZERO, tombstone, partition=9999)
     produce(t, 9, "__consumer_offsets", ZERO, tombstone, client_id="__admin_client")
+    # At its next write, Apache Kafka's coordinator finds this foreign record and reloads the partition. The commit makes
+    # that happen now instead of in a later scenario. The group "c" belongs to partition 0.
+    t.settle("OffsetCommit", 8, lambda a: a["topics"][0]["partitions"][0]["errorCode"] == 0, groupId="c",
+             topics=[{"name": "__consumer_offsets", "partitions": [{"partitionIndex": 0, "committedOffset": 0}]}])
 
 
 @scenario
