@@ -40,4 +40,8 @@ jobs:
           path: /var/cache/dohle
           key: ci-${{ github.sha }}
           restore-keys: ci-
+      - name: Install micromamba, which installs Kubernetes and Helm for the tests
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: .ci/run
