@@ -3,6 +3,7 @@
 import http.client
 import re
 
+from harness.process import PATIENCE
 from harness.scenario import check, equal, eventually
 
 SAMPLE = re.compile(r"^([a-z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? (NaN|[+-]?Inf|[-+0-9.e]+)$")
@@ -25,7 +26,7 @@ class Admin:
 
     def ask(self, path, method="GET"):
         """(status, headers, body)"""
-        connection = http.client.HTTPConnection("localhost", self.port, timeout=20)
+        connection = http.client.HTTPConnection("localhost", self.port, timeout=120 * PATIENCE)
         try:
             connection.request(method, path)
             response = connection.getresponse()

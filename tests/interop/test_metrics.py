@@ -192,14 +192,16 @@ def test_many_partitions(testbed):
         took, texts, pauses, over = [], [], [], threading.Event()
         meanwhile = threading.Thread(target=_longest_pause, args=[broker.port, over, pauses])
         meanwhile.start()
-        for _ in range(10):
-            began = time.monotonic()
-            status, _, text = admin.ask("/metrics")
-            took.append(time.monotonic() - began)
-            equal(200, status, "status")
-            texts.append(text)
-        over.set()
-        meanwhile.join()
+        try:
+            for _ in range(10):
+                began = time.monotonic()
+                status, _, text = admin.ask("/metrics")
+                took.append(time.monotonic() - began)
+                equal(200, status, "status")
+                texts.append(text)
+        finally:
+            over.set()
+            meanwhile.join()
         check(float("inf") not in pauses, "a request during the scrapes had no answer")
         # Only now, as the threads here share one lock.
         inside = [float(re.search(r"^dohle_scrape_duration_seconds (\S+)$", t, re.M).group(1)) for t in texts]

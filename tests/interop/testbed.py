@@ -23,6 +23,10 @@ class Testbed:
         self._brokers.append(brokers.KINDS[kind or self.kind](self.directory / name, overrides))
         return self._brokers[-1]
 
+    def describe_failure(self):
+        """Returns the text that the pytest plugin adds to the report of a failed test."""
+        return "\n".join([f"The files of this test are in {self.directory}.", *(broker.describe_failure() for broker in self._brokers)])
+
     def close(self):
         for broker in self._brokers:
             if broker.alive():
