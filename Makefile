@@ -27,11 +27,11 @@ run-broker: deps-build  ## starts a bare broker: localhost:9092, data in ./dohle
 	@exec build/bin/dohle-broker $(ARGS)
 
 test: deps-test unit  ## builds, runs the unit tests, then real clients and tools against the broker
-	@tests/run conformance/ local/ -- -n 12
+	@tests/run conformance/ local/ -- -n 4
 	@tests/run interop/ -- -m quick
 
 local: deps-test build  ## the operator without Kubernetes, as a user meets it (ARGS="-k topic_")
-	@tests/run local/ -- -n 12 $(ARGS)
+	@tests/run local/ -- -n 4 $(ARGS)
 
 unit: build  ## builds and runs what ctest runs: unit tests, simulations, tests/tidy
 	@ctest --test-dir build --output-on-failure -j $(JOBS)
