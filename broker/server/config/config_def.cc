@@ -24,8 +24,9 @@ constexpr ConfigType kClass = ConfigType::kClass;
 constexpr ConfigType kPassword = ConfigType::kPassword;
 
 constexpr const char* kNull = nullptr;
-constexpr char kRequiredText[] = "";
-constexpr const char* kRequired = kRequiredText;
+// Marks a key that has no default and must be set. It is recognised by its text, because the compiler may
+// give equal strings the same address.
+constexpr const char* kRequired = "(required)";
 constexpr bool kPublic = false;
 constexpr bool kInternal = true;
 
@@ -94,7 +95,7 @@ using Table = std::vector<ConfigKey>;
 
 void Append(std::span<const Line> lines, Table& table) {
   for (const Line& line : lines) {
-    const bool required = line.default_value == kRequired;
+    const bool required = line.default_value != kNull && std::string_view(line.default_value) == kRequired;
     table.push_back({line.name, line.type, required ? nullptr : line.default_value, required, line.importance,
                      line.mode, line.validator, line.treatment, line.internal, line.documentation});
   }
