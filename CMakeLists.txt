@@ -1,4 +1,13 @@
 cmake_minimum_required(VERSION 3.25)
+
+# Clang compiles this tree in about half the time that g++ needs. Set CXX to use another compiler.
+if(NOT DEFINED CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX})
+  find_program(DOHLE_CLANG NAMES clang++-19 clang++)
+  if(DOHLE_CLANG)
+    set(CMAKE_CXX_COMPILER ${DOHLE_CLANG} CACHE FILEPATH "The C++ compiler")
+  endif()
+endif()
+
 project(dohle VERSION 0.1.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
@@ -19,4 +28,7 @@ enable_testing()
 add_subdirectory(lib)
 add_subdirectory(broker)
 add_subdirectory(operator)
-add_subdirectory(tests)
+if(DOHLE_TESTS)
+  add_subdirectory(tests)
+endif()
+dohle_write_test_programs()

@@ -4,6 +4,8 @@ add_subdirectory(metadata)
 add_subdirectory(controller)
 add_subdirectory(coordinator)
 add_subdirectory(replica)
+
+set(DOHLE_PROFILE server)
 add_subdirectory(server)
 
 configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/broker/version.h @ONLY)
@@ -17,8 +19,7 @@ dohle_library(broker_command_line
   SRCS command_line.cc storage_command.cc
   DEPS broker)
 
-add_executable(dohle-broker main.cc)
-target_link_libraries(dohle-broker PRIVATE broker broker_command_line env_posix)
+dohle_program(dohle-broker SRCS main.cc DEPS broker broker_command_line env_posix)
 
 dohle_test(broker_command_line_test
   SRCS command_line_test.cc

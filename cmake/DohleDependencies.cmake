@@ -1,8 +1,8 @@
-# Every third-party library, found once. Each is used behind one adapter (docs/architecture.md).
+# Finds every third-party library. Each library is used behind one adapter (see docs/architecture.md).
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
-# Abseil is dozens of small libraries, and a program that loads them takes longer for that than for all else before main(). Where they are there
-# as archives, too, these are linked.
+# Abseil consists of dozens of small libraries, and loading them would dominate the start-up time of a program. The
+# static archives are therefore linked where they exist.
 get_property(imported DIRECTORY PROPERTY IMPORTED_TARGETS)
 foreach(target IN LISTS imported)
   get_target_property(shared ${target} IMPORTED_LOCATION_NONE)
@@ -15,7 +15,6 @@ foreach(target IN LISTS imported)
 endforeach()
 find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
-find_package(GTest REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(ZLIB REQUIRED)
 find_package(prometheus-cpp REQUIRED)
@@ -23,9 +22,13 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
-find_package(rapidcheck REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(yaml-cpp REQUIRED)
 find_package(cpprestsdk REQUIRED)  # target cpprestsdk::cpprest
+
+if(DOHLE_TESTS)
+  find_package(GTest REQUIRED)
+  find_package(rapidcheck REQUIRED)
+  pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
+endif()

@@ -1,9 +1,13 @@
-# Compiler settings that hold for every target of the tree.
-option(DOHLE_WERROR "Treat warnings as errors" ON)
+# The options of the build, and the compiler and linker settings that apply to every target.
+option(DOHLE_TESTS "Build the tests, which need GoogleTest, RapidCheck and jemalloc" ON)
+# The tree is free of warnings with Clang 19. A warning from another compiler must not stop a user's build.
+string(REGEX MATCH "^Clang 19" tested_compiler "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}")
+string(COMPARE NOTEQUAL "${tested_compiler}" "" is_tested_compiler)
+option(DOHLE_WERROR "Treat warnings as errors" ${is_tested_compiler})
+option(DOHLE_FUZZ "Build the fuzz targets (Clang only)" OFF)
 set(DOHLE_SANITIZE "" CACHE STRING "Sanitizers to build with: empty, 'address;undefined' or 'thread'")
-option(DOHLE_FUZZ "Build the fuzz targets (clang only)" OFF)
 
-# Objects don't tell in which folder they were made: checkouts share ccache's cache.
+# Object files do not contain the path of the checkout, so that all checkouts can share one compiler cache.
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}=.)
 
 add_library(dohle_options INTERFACE)
@@ -11,14 +15,12 @@ target_include_directories(dohle_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_B
 target_compile_options(dohle_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor
   -Woverloaded-virtual -Wno-missing-field-initializers -fno-omit-frame-pointer)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # g++ 12 reports the first two inside its own coroutine frames and std::optional, where there is nothing to mend, and the third of
-  # namespaces without a name in sources that are compiled together.
-  target_compile_options(dohle_options INTERFACE -Wno-maybe-uninitialized -Wno-restrict -Wno-subobject-linkage -fcoroutines)
-endif()
-if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-  # libstdc++ 12's std::stable_sort calls what it has itself marked as deprecated, and clang tells of it. Nor does a name inside of a function
-  # hide anything if another source that is compiled with it has the same: g++ looks for the others.
-  target_compile_options(dohle_options INTERFACE -Wno-deprecated-declarations -Wno-shadow)
+  # g++ 12 reports these warnings wrongly inside coroutine frames, std::optional, std::string and batches.
+  target_compile_options(dohle_options INTERFACE -Wno-maybe-uninitialized -Wno-restrict -Wno-subobject-linkage
+    -Wno-array-bounds -Wno-stringop-overflow)
+else()
+  # std::stable_sort in libstdc++ 12 calls a function that the same library has deprecated.
+  target_compile_options(dohle_options INTERFACE -Wno-deprecated-declarations)
 endif()
 if(DOHLE_WERROR)
   target_compile_options(dohle_options INTERFACE -Werror)
@@ -33,10 +35,14 @@ if(DOHLE_FUZZ)
   add_link_options(-fsanitize=address,undefined)
 endif()
 
-find_program(DOHLE_CCACHE ccache)
-if(DOHLE_CCACHE)
-  # What ccache asks for where headers are compiled beforehand: such headers can't say what they were made with.
-  # The compiler itself says which headers it read: to find them out before takes a sixth of a build.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros
-    CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_DEPEND=1 ${DOHLE_CCACHE})
+find_program(DOHLE_MOLD mold)
+if(DOHLE_MOLD)
+  add_link_options(-fuse-ld=mold)
 endif()
+
+# Every compilation goes through compile.py, which handles batches and calls ccache if it is installed.
+# The system's Python is preferred, because the wrappers of version managers start slowly.
+find_program(DOHLE_PYTHON python3 HINTS /usr/bin REQUIRED)
+find_program(DOHLE_CCACHE ccache)
+set(CMAKE_CXX_COMPILER_LAUNCHER ${DOHLE_PYTHON} -I -S ${CMAKE_SOURCE_DIR}/cmake/compile.py ${CMAKE_SOURCE_DIR}
+  $<IF:$<BOOL:${DOHLE_CCACHE}>,${DOHLE_CCACHE},none>)

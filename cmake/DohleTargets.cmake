@@ -1,110 +1,166 @@
-# Tests aren't measured: what optimizing them further takes is lost. The same for their prelude, or it can't be used.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # With -O1 g++ 12 sees strings of a negative length in std::string's own functions.
-  set(DOHLE_TEST_OPTIONS $<$<CONFIG:RelWithDebInfo>:-O1> -Wno-array-bounds -Wno-stringop-overflow)
-else()
-  # Of the sanitizers' work on a test the optimizer makes more than half of the time that it takes to compile.
-  set(DOHLE_TEST_OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
-endif()
-# Headers compiled once for the libraries and once for the tests: cmake/prelude.h tells which and why.
-option(DOHLE_PRELUDE "Compile the headers that most sources include only once" ON)
-if(DOHLE_PRELUDE)
-  foreach(prelude prelude test_prelude)
-    add_library(dohle_${prelude} OBJECT ${CMAKE_SOURCE_DIR}/cmake/prelude.cc)
-    target_link_libraries(dohle_${prelude} PRIVATE dohle_options absl::any_invocable absl::flat_hash_map
-      absl::flat_hash_set absl::inlined_vector absl::statusor absl::time fmt::fmt spdlog::spdlog)
-    target_precompile_headers(dohle_${prelude} PRIVATE <cmake/${prelude}.h>)
-    if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-      # Without the time at which it was made, so that ccache knows it again.
-      target_compile_options(dohle_${prelude} PRIVATE "SHELL:-Xclang -fno-pch-timestamp")
-    endif()
-  endforeach()
-  target_link_libraries(dohle_test_prelude PRIVATE GTest::gmock_main GTest::gtest)
-  target_compile_options(dohle_test_prelude PRIVATE ${DOHLE_TEST_OPTIONS})
-endif()
+# The functions that define libraries, programs, tests and fuzzers. docs/building.md explains the design.
 
-function(dohle_use_prelude target prelude)
-  if(DOHLE_PRELUDE)
-    target_precompile_headers(${target} REUSE_FROM dohle_${prelude})
+set(DOHLE_BATCH_BYTES 36000 CACHE STRING "Sources of this total size are compiled as one unit; 0 compiles each alone")
+option(DOHLE_PRECOMPILE "Use precompiled headers" ON)
+
+# A profile is a set of compiler options with a precompiled header. A directory selects the profile of its targets by
+# setting DOHLE_PROFILE, and its tests use the profile of the same name with the suffix _test.
+set(DOHLE_PROFILE common)
+
+# dohle_profile(name HEADERS name ... [OPTIMIZE option] [DEPS target ...] [AFTER target])
+# HEADERS names files in cmake/precompiled. OPTIMIZE replaces the build type's optimisation level, except in debug
+# builds. AFTER names a target that generates headers.
+function(dohle_profile name)
+  cmake_parse_arguments(ARG "" "OPTIMIZE;AFTER" "HEADERS;DEPS" ${ARGN})
+  add_library(${name}_profile INTERFACE)
+  target_link_libraries(${name}_profile INTERFACE dohle_options)
+  target_compile_options(${name}_profile INTERFACE $<$<NOT:$<CONFIG:Debug>>:${ARG_OPTIMIZE}>)
+  if(NOT DOHLE_PRECOMPILE OR NOT ARG_HEADERS)
+    return()
+  endif()
+  set(target ${name}_precompiled)
+  add_library(${target} OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/cmake/precompiled/empty.cc)
+  target_link_libraries(${target} PRIVATE ${name}_profile ${ARG_DEPS} absl::statusor fmt::fmt spdlog::spdlog)
+  list(TRANSFORM ARG_HEADERS REPLACE ".+" "<cmake/precompiled/\\0.h>")
+  target_precompile_headers(${target} PRIVATE ${ARG_HEADERS})
+  if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+    target_compile_options(${target} PRIVATE "SHELL:-Xclang -fno-pch-timestamp")
+  endif()
+  if(ARG_AFTER)
+    add_dependencies(${target} ${ARG_AFTER})
   endif()
 endfunction()
 
-# Of what a source compiles most comes from headers, and the linker throws it away where another source has it, too: a few sources of a folder
-# at once take half as long as each for itself. So names in their namespaces without a name must differ.
-set(DOHLE_SOURCES_AT_ONCE 4 CACHE STRING "How many sources of a folder are compiled at once")
+# The broker is optimised for speed. Code that mostly waits for the network, such as the operator, is optimised for
+# size, which compiles faster. Optimising a test would take longer than running it.
+dohle_profile(common HEADERS common)
+dohle_profile(compact HEADERS common OPTIMIZE -Oz)
+dohle_profile(server HEADERS common server AFTER kafka_protocol)
+dohle_profile(operator HEADERS common operator OPTIMIZE -Oz)
+dohle_profile(tool OPTIMIZE -O0)
+if(DOHLE_TESTS)
+  dohle_profile(common_test HEADERS common test OPTIMIZE -O0 DEPS GTest::gmock)
+  dohle_profile(server_test HEADERS common server test OPTIMIZE -O0 DEPS GTest::gmock AFTER kafka_protocol)
+  dohle_profile(operator_test HEADERS common operator test OPTIMIZE -O0 DEPS GTest::gmock)
+endif()
 
-# dohle_join(sources at_once prefix): has the variable `sources`, which has their names from the top of the tree, name others that include
-# them. CMake's own unity sources would name this checkout's folder, and no other could use what the compiler cache has of them.
-function(dohle_join variable at_once prefix)
-  set(sources ${${variable}})
-  set(joined)
-  while(sources)
-    list(SUBLIST sources 0 ${at_once} batch)
-    list(REMOVE_ITEM sources ${batch})
-    list(TRANSFORM batch REPLACE "(.+)" "#include \"\\1\"\n")
-    list(JOIN batch "" text)
-    list(LENGTH joined number)
-    file(CONFIGURE OUTPUT ${prefix}_${number}.cc CONTENT "${text}" @ONLY)
-    list(APPEND joined ${prefix}_${number}.cc)
-  endwhile()
-  set(${variable} ${joined} PARENT_SCOPE)
+# dohle_write_includes(file source ...) writes a file that includes the sources. CMake's own unity files contain
+# absolute paths, which would keep other checkouts from using the cached objects.
+function(dohle_write_includes file)
+  list(TRANSFORM ARGN REPLACE ".+" "#include \"\\0\"\n")
+  list(JOIN ARGN "" text)
+  file(CONFIGURE OUTPUT ${file} CONTENT "${text}" @ONLY)
 endfunction()
 
-# The sources of this folder, joined; those with whole paths, which are generated, stay as they are.
-function(dohle_join_own variable target)
-  set(own ${${variable}})
-  set(others ${own})
-  list(FILTER own EXCLUDE REGEX "^/")
-  list(FILTER others INCLUDE REGEX "^/")
-  file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
-  list(TRANSFORM own PREPEND "${folder}/")
-  dohle_join(own ${DOHLE_SOURCES_AT_ONCE} ${CMAKE_CURRENT_BINARY_DIR}/${target})
-  set(${variable} ${own} ${others} PARENT_SCOPE)
+# Adds the sources to the target in batches (see compile.py), and applies the profile. Sources with absolute paths are
+# generated, and are added as they are.
+function(dohle_add_sources target profile)
+  set(batches 0)
+  set(batch_bytes 0)
+  set(batch_0)
+  foreach(source IN LISTS ARGN)
+    if(IS_ABSOLUTE ${source} OR DOHLE_BATCH_BYTES EQUAL 0)
+      target_sources(${target} PRIVATE ${source})
+      continue()
+    endif()
+    file(SIZE ${CMAKE_CURRENT_SOURCE_DIR}/${source} bytes)
+    math(EXPR batch_bytes "${batch_bytes} + ${bytes}")
+    if(batches EQUAL 0 OR batch_bytes GREATER DOHLE_BATCH_BYTES)
+      math(EXPR batches "${batches} + 1")
+      set(batch_bytes ${bytes})
+    endif()
+    file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${source})
+    list(APPEND batch_${batches} ${path})
+  endforeach()
+  if(batches GREATER 0)
+    foreach(number RANGE 1 ${batches})
+      set(file ${CMAKE_CURRENT_BINARY_DIR}/${target}_${number}.batch.cc)
+      dohle_write_includes(${file} ${batch_${number}})
+      target_sources(${target} PRIVATE ${file})
+    endforeach()
+  endif()
+
+  target_link_libraries(${target} PRIVATE ${profile}_profile)
+  if(TARGET ${profile}_precompiled)
+    target_precompile_headers(${target} REUSE_FROM ${profile}_precompiled)
+  endif()
 endfunction()
 
-# dohle_library(name SRCS a.cc ... DEPS target ...): one library for one folder of the tree.
+# dohle_library(name SRCS file ... DEPS target ... [PROFILE name])
+# Defines a static library. It is built only if a program or a test needs it.
 function(dohle_library name)
-  cmake_parse_arguments(ARG "" "" "SRCS;DEPS" ${ARGN})
+  cmake_parse_arguments(ARG "" "PROFILE" "SRCS;DEPS" PROFILE ${DOHLE_PROFILE} ${ARGN})
   if(ARG_SRCS)
-    dohle_join_own(ARG_SRCS ${name})
-    add_library(${name} STATIC ${ARG_SRCS})
+    add_library(${name} STATIC EXCLUDE_FROM_ALL)
     target_link_libraries(${name} PUBLIC dohle_options ${ARG_DEPS})
-    dohle_use_prelude(${name} prelude)
+    dohle_add_sources(${name} ${ARG_PROFILE} ${ARG_SRCS})
   else()
     add_library(${name} INTERFACE)
     target_link_libraries(${name} INTERFACE dohle_options ${ARG_DEPS})
   endif()
 endfunction()
 
-# dohle_test(name SRCS a_test.cc ... DEPS target ... [LABELS unit]): the tests of one folder, one program.
-# The GoogleTest main is linked in; the test is called `name` in ctest.
+# dohle_program(name [ON_REQUEST] SRCS file ... DEPS target ... [PROFILE name])
+# Defines an executable. ON_REQUEST leaves it out of the default build, and adds it to the target `tools`.
+add_custom_target(tools)
+function(dohle_program name)
+  cmake_parse_arguments(ARG "ON_REQUEST" "PROFILE" "SRCS;DEPS" PROFILE ${DOHLE_PROFILE} ${ARGN})
+  add_executable(${name})
+  target_link_libraries(${name} PRIVATE ${ARG_DEPS})
+  dohle_add_sources(${name} ${ARG_PROFILE} ${ARG_SRCS})
+  if(ARG_ON_REQUEST)
+    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+    add_dependencies(tools ${name})
+  endif()
+endfunction()
+
+if(DOHLE_TESTS)
+  dohle_library(test_main PROFILE common_test SRCS tests/support/test_main.cc DEPS GTest::gmock)
+endif()
+
+# dohle_test(name SRCS file ... DEPS target ... [LABELS label ...] [TIMEOUT seconds] [DEFINES name=value ...]
+#            [ENVIRONMENT name=value ...])
+# Defines a GoogleTest program, which ctest knows by the same name. The default label is `unit`. If the directory has a
+# subdirectory testdata, the macro DOHLE_TESTDATA is its path.
 function(dohle_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "SRCS;DEPS;LABELS" ${ARGN})
-  dohle_join_own(ARG_SRCS ${name})
-  add_executable(${name} ${ARG_SRCS})
-  target_link_libraries(${name} PRIVATE dohle_options ${ARG_DEPS} GTest::gmock_main GTest::gtest)
-  target_compile_options(${name} PRIVATE ${DOHLE_TEST_OPTIONS})
-  dohle_use_prelude(${name} test_prelude)
-  add_test(NAME ${name} COMMAND ${name})
+  if(NOT DOHLE_TESTS)
+    return()
+  endif()
+  cmake_parse_arguments(ARG "" "TIMEOUT" "SRCS;DEPS;LABELS;DEFINES;ENVIRONMENT" TIMEOUT 300 ${ARGN})
   if(NOT ARG_LABELS)
     set(ARG_LABELS unit)
   endif()
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 120)
-  endif()
   if(DOHLE_SANITIZE OR DOHLE_FUZZ)
-    math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * 5")  # sanitizers make minutes of seconds
+    math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * 5")
   endif()
-  set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT})
+  if(IS_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/testdata)
+    list(APPEND ARG_DEFINES DOHLE_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
+  endif()
+  dohle_program(${name} PROFILE ${DOHLE_PROFILE}_test SRCS ${ARG_SRCS} DEPS ${ARG_DEPS} test_main)
+  target_compile_definitions(${name} PRIVATE ${ARG_DEFINES})
+  add_test(NAME ${name} COMMAND ${name})
+  set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT} ENVIRONMENT "${ARG_ENVIRONMENT}")
+
+  file(RELATIVE_PATH directory ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  list(TRANSFORM ARG_SRCS PREPEND ${directory}/)
+  list(JOIN ARG_SRCS " " sources)
+  list(JOIN ARG_LABELS "," labels)
+  set_property(GLOBAL APPEND_STRING PROPERTY DOHLE_TEST_PROGRAMS "${name}\t${labels}\t${sources}\n")
 endfunction()
 
-# dohle_fuzz(name SRCS a_fuzz.cc DEPS target ...): a libFuzzer program, built only by the fuzz preset.
+# Writes test_programs.txt, in which tests/run finds the name, the labels and the sources of each test program.
+function(dohle_write_test_programs)
+  get_property(lines GLOBAL PROPERTY DOHLE_TEST_PROGRAMS)
+  file(WRITE ${CMAKE_BINARY_DIR}/test_programs.txt "${lines}")
+endfunction()
+
+# dohle_fuzz(name SRCS file ... DEPS target ...)
+# Defines a libFuzzer program. Only the preset `fuzz` builds it.
 function(dohle_fuzz name)
   if(NOT DOHLE_FUZZ)
     return()
   endif()
-  cmake_parse_arguments(ARG "" "" "SRCS;DEPS" ${ARGN})
-  add_executable(${name} ${ARG_SRCS})
-  target_link_libraries(${name} PRIVATE dohle_options ${ARG_DEPS} -fsanitize=fuzzer)
+  dohle_program(${name} ${ARGN})
+  target_link_options(${name} PRIVATE -fsanitize=fuzzer)
   set_property(GLOBAL APPEND PROPERTY DOHLE_FUZZERS ${name})
 endfunction()

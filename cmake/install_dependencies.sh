@@ -1,70 +1,77 @@
 #!/usr/bin/env bash
-# Makes sure that what the named groups of dependencies.txt need is there.
+# Installs the packages of the named groups in dependencies.txt that are missing.
 #
-#   cmake/install_dependencies.sh build test     # or check, chaos, e2e, or any of the five
-#   cmake/install_dependencies.sh --list build   # only says what is missing; exit code 1 if anything is
+#   cmake/install_dependencies.sh build test     # installs what the groups `build` and `test` need
+#   cmake/install_dependencies.sh --list build   # only prints the missing packages, and fails if there are any
 #
-# Debian 12: installs what is missing with apt, as root or by sudo. Elsewhere: lists it and stops. Says nothing and
-# takes a few hundredths of a second when nothing is missing.
+# On a system with apt, the script installs the packages as root or with sudo. On other systems it prints them and fails.
+# It prints nothing if nothing is missing.
 set -euo pipefail
 
-here=$(cd "$(dirname "$0")" && pwd)
+table=$(dirname "$0")/dependencies.txt
 only_list=
-[[ ${1:-} == --list ]] && { only_list=1; shift; }
-[[ $# -gt 0 ]] || { echo "usage: install_dependencies.sh [--list] build|test|check|chaos|e2e ..." >&2; exit 2; }
-
-debian12() { [[ -r /etc/os-release ]] && (. /etc/os-release; [[ ${ID:-} == debian && ${VERSION_ID:-} == 12 ]]); }
-
-# The packages of the groups whose command isn't on the path (into missing) or that have none (into to_ask).
-missing=()
-to_ask=()
-declare -A file_of
-while read -r group package probe; do
-  [[ " $* " == *" $group "* ]] || continue
-  case $probe in
-    cmd:*) command -v "${probe#cmd:}" >/dev/null || missing+=("$package") ;;
-    file:*) to_ask+=("$package"); file_of[$package]=${probe#file:} ;;
-  esac
-done < <(grep -v '^#' "$here/dependencies.txt")
-
-if [[ ${#to_ask[@]} -gt 0 ]]; then
-  if debian12; then
-    installed=" $(dpkg-query -W -f '${Package}=${db:Status-Status} ' "${to_ask[@]}" 2>/dev/null || true)"
-    for package in "${to_ask[@]}"; do
-      [[ $installed == *" $package=installed "* ]] || missing+=("$package")
-    done
-  else
-    multiarch=$(uname -m)-linux-gnu
-    for package in "${to_ask[@]}"; do
-      found=
-      for root in /usr/include /usr/local/include "/usr/include/$multiarch" /usr/lib /usr/lib64 /opt/homebrew/include; do
-        [[ -e $root/${file_of[$package]} ]] && found=1
-      done
-      [[ -n $found ]] || missing+=("$package")
-    done
-  fi
+if [[ ${1:-} == --list ]]; then
+  only_list=1
+  shift
 fi
+groups=$(awk '/^[a-z]/ && !seen[$1]++ { printf " %s", $1 }' "$table")
+for group in "${@:-}"; do
+  if [[ -z $group || "$groups " != *" $group "* ]]; then
+    echo "Usage: install_dependencies.sh [--list] GROUP...  The groups are:$groups." >&2
+    exit 2
+  fi
+done
+
+has_apt() { command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; }
+
+# Succeeds if the file exists below one of the usual directories for headers and libraries. The name may be a pattern.
+has_file() {
+  local root
+  for root in /usr/include /usr/local/include "/usr/include/$(uname -m)-linux-gnu" /usr/lib /usr/lib64 /usr/local/lib; do
+    compgen -G "$root/$1" >/dev/null && return
+  done
+  return 1
+}
+
+installed=
+if has_apt; then
+  # dpkg-query fails if it does not know one of the packages, and still reports the others.
+  mapfile -t packages < <(awk '/^[a-z]/ { print $2 }' "$table")
+  installed=$(dpkg-query --show --showformat ' ${Package}=${db:Status-Status} ' "${packages[@]}" 2>/dev/null || true)
+fi
+
+missing=()
+while read -r group package probe; do
+  [[ " $* " == *" $group "* && " ${missing[*]} " != *" $package "* && $installed != *" $package=installed "* ]] || continue
+  case $probe in
+    compiler:*) [[ -n ${CXX:-} ]] || command -v "${probe#compiler:}" >/dev/null || missing+=("$package") ;;
+    cmd:*) command -v "${probe#cmd:}" >/dev/null || missing+=("$package") ;;
+    file:*) ! has_apt && has_file "${probe#file:}" || missing+=("$package") ;;
+  esac
+done < <(grep '^[a-z]' "$table")
 
 [[ ${#missing[@]} -gt 0 ]] || exit 0
 if [[ -n $only_list ]]; then
   printf '%s\n' "${missing[@]}"
   exit 1
 fi
-if ! debian12; then
-  echo "Dohle needs these first (names as in Debian 12); install them and try again:" >&2
+if ! has_apt; then
+  echo "Dohle cannot install its dependencies, because this system has no apt. Install the equivalents of these Debian" >&2
+  echo "packages and try again, or build the images with the Containerfile (see docs/installation.md):" >&2
   printf '  %s\n' "${missing[@]}" >&2
   exit 1
 fi
 as_root=()
 if [[ $(id -u) -ne 0 ]]; then
-  command -v sudo >/dev/null || {
-    echo "Dohle needs these packages, and there is neither root nor sudo to install them: ${missing[*]}" >&2
+  if ! command -v sudo >/dev/null; then
+    echo "Dohle cannot install its dependencies, because sudo is not available. Run this command as root and try again:" >&2
+    echo "  apt-get install --no-install-recommends ${missing[*]}" >&2
     exit 1
-  }
+  fi
   as_root=(sudo)
   [[ -t 0 ]] || as_root=(sudo -n)
 fi
-echo "installing: ${missing[*]}"
+echo "Installing ${missing[*]}"
 apt=("${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -qq -o Dpkg::Use-Pty=0 -o DPkg::Lock::Timeout=300)
 "${apt[@]}" update
 "${apt[@]}" install -y --no-install-recommends "${missing[@]}" </dev/null

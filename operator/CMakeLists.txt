@@ -1,3 +1,5 @@
+set(DOHLE_PROFILE operator)
+
 add_subdirectory(k8s)
 add_subdirectory(api)
 add_subdirectory(resources)
@@ -19,19 +21,16 @@ dohle_library(operator_local_mode
 
 dohle_library(operator_command_line SRCS command_line.cc DEPS base)
 
-add_executable(dohle-operator main.cc)
-target_link_libraries(dohle-operator PRIVATE operator operator_local_mode operator_command_line k8s_rest env_posix)
+dohle_program(dohle-operator SRCS main.cc DEPS operator operator_local_mode operator_command_line k8s_rest env_posix)
 
 # kubectl runs it as `kubectl dohle`, if it is in the PATH.
-add_executable(kubectl-dohle kubectl_main.cc)
-target_link_libraries(kubectl-dohle PRIVATE operator_plugin k8s_rest env_posix)
+dohle_program(kubectl-dohle SRCS kubectl_main.cc DEPS operator_plugin k8s_rest env_posix)
 
 dohle_test(operator_test
   SRCS command_line_test.cc local_commands_test.cc status_table_test.cc
   DEPS operator_command_line operator_local_mode env_sim)
 
 # Writes the CustomResourceDefinitions and their reference; the test holds that those in the tree are up to date.
-add_executable(dohle-crd crd_main.cc)
-target_link_libraries(dohle-crd PRIVATE operator_api env_posix)
+dohle_program(dohle-crd SRCS crd_main.cc DEPS operator_api env_posix)
 add_test(NAME crds_up_to_date COMMAND dohle-crd --check ${CMAKE_SOURCE_DIR})
 set_tests_properties(crds_up_to_date PROPERTIES LABELS unit)

@@ -12,6 +12,9 @@ set_tests_properties(harness PROPERTIES LABELS unit)
 add_test(NAME test_catalog COMMAND ${CMAKE_SOURCE_DIR}/tests/support/harness/catalog_test.py)
 set_tests_properties(test_catalog PROPERTIES LABELS unit)
 
+add_test(NAME compiler_launcher COMMAND ${CMAKE_SOURCE_DIR}/cmake/compile_test.py)
+set_tests_properties(compiler_launcher PROPERTIES LABELS unit ENVIRONMENT CXX=${CMAKE_CXX_COMPILER})
+
 add_test(NAME charts COMMAND ${CMAKE_SOURCE_DIR}/charts/charts_test.py)
 set_tests_properties(charts PROPERTIES LABELS unit)
 

@@ -7,8 +7,7 @@ dohle_library(broker_coordinator
 dohle_test(broker_coordinator_test
   SRCS group_coordinator_test.cc growth_announcements_test.cc replay_test.cc scenario_test.cc shard_harness.cc shard_text.cc
   DEPS broker_coordinator env_posix env_sim)
-target_compile_definitions(broker_coordinator_test PRIVATE
-  DOHLE_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
 
-add_executable(broker_coordinator_bench EXCLUDE_FROM_ALL coordinator_bench.cc shard_harness.cc shard_text.cc)
-target_link_libraries(broker_coordinator_bench PRIVATE dohle_options broker_coordinator benchmark benchmark_main)
+dohle_program(broker_coordinator_bench ON_REQUEST
+  SRCS coordinator_bench.cc shard_harness.cc shard_text.cc
+  DEPS broker_coordinator benchmark benchmark_main)

@@ -1,12 +1,12 @@
-# The generator knows only the standard library: it is built first and everything waits for it.
-add_executable(kafka_generator
-  generator/main.cc generator/schema.cc generator/emit.cc generator/emit_header.cc generator/emit_source.cc
-  generator/emit_tables.cc)
-target_link_libraries(kafka_generator PRIVATE dohle_options)
+# The generator uses only the standard library. It is not optimised, because most other targets wait for it.
+dohle_program(kafka_generator PROFILE tool
+  SRCS generator/main.cc generator/schema.cc generator/emit.cc generator/emit_header.cc generator/emit_printers.cc
+    generator/emit_source.cc generator/emit_tables.cc)
 
 file(GLOB schemas CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/schema/*.schema)
 set(messages_dir ${CMAKE_BINARY_DIR}/generated/lib/kafka/messages)
-set(message_sources ${messages_dir}/api_keys.cc ${messages_dir}/metadata_record.cc ${messages_dir}/registry.cc)
+set(message_sources ${messages_dir}/api_keys.cc)
+set(inspection_sources ${messages_dir}/printers.cc ${messages_dir}/registry.cc)
 set(message_headers ${messages_dir}/api_keys.h ${messages_dir}/metadata_record.h)
 foreach(schema IN LISTS schemas)
   file(STRINGS ${schema} removed REGEX "^versions none" LIMIT_COUNT 1)
@@ -17,7 +17,7 @@ foreach(schema IN LISTS schemas)
   endif()
 endforeach()
 add_custom_command(
-  OUTPUT ${message_sources} ${message_headers}
+  OUTPUT ${message_sources} ${messages_dir}/metadata_record.cc ${inspection_sources} ${message_headers}
   COMMAND kafka_generator ${CMAKE_CURRENT_SOURCE_DIR}/schema ${messages_dir}
   DEPENDS kafka_generator ${schemas}
   COMMENT "Generating the Kafka protocol"
@@ -25,17 +25,39 @@ add_custom_command(
 
 add_custom_target(kafka_protocol DEPENDS ${message_sources} ${message_headers})
 
-# 270 small sources with the same headers.
-set(batches ${message_sources})
-list(REMOVE_ITEM batches ${messages_dir}/registry.cc ${messages_dir}/metadata_record.cc)
-list(TRANSFORM batches REPLACE "^.*/generated/" "")
-dohle_join(batches 12 ${CMAKE_BINARY_DIR}/generated/lib/kafka/batches/batch)
+# Replaces the generated sources in the list with files that include 30 of them each. Their names never conflict.
+function(join_messages list)
+  list(TRANSFORM ${list} REPLACE "^.*/generated/" "" OUTPUT_VARIABLE sources)
+  set(units)
+  while(sources)
+    list(SUBLIST sources 0 30 members)
+    list(REMOVE_ITEM sources ${members})
+    list(LENGTH units number)
+    dohle_write_includes(${CMAKE_CURRENT_BINARY_DIR}/${list}_${number}.cc ${members})
+    list(APPEND units ${CMAKE_CURRENT_BINARY_DIR}/${list}_${number}.cc)
+  endwhile()
+  set(${list} ${units} PARENT_SCOPE)
+endfunction()
 
-dohle_library(kafka_messages
-  SRCS ${batches} ${messages_dir}/registry.cc ${messages_dir}/metadata_record.cc
-    message_source.cc metadata_frame.cc printer.cc reader.cc records.cc writer.cc
+# Only the messages that are frequent or large are optimised for speed.
+set(frequent "/(api_keys|(produce|fetch|metadata|offset_commit|alter_partition)_re[a-z]+|[a-z]+_header|(topic|partition[a-z_]*)_record)\\.cc$")
+set(frequent_messages ${message_sources})
+set(other_messages ${message_sources})
+list(FILTER frequent_messages INCLUDE REGEX ${frequent})
+list(FILTER other_messages EXCLUDE REGEX ${frequent})
+join_messages(frequent_messages)
+join_messages(other_messages)
+
+dohle_library(kafka_encoding
+  SRCS message_source.cc metadata_frame.cc reader.cc records.cc writer.cc
   DEPS base env)
-add_dependencies(kafka_messages kafka_protocol)
+dohle_library(kafka_other_messages PROFILE compact
+  SRCS ${other_messages}
+  DEPS kafka_encoding)
+dohle_library(kafka_messages
+  SRCS ${frequent_messages} ${messages_dir}/metadata_record.cc
+  DEPS kafka_other_messages)
+add_dependencies(kafka_encoding kafka_protocol)
 
 # What users link: the messages and everything around them.
 dohle_library(kafka
@@ -43,11 +65,16 @@ dohle_library(kafka
     group_partition.cc
   DEPS kafka_messages PkgConfig::LZ4 PkgConfig::ZSTD ZLIB::ZLIB ${SNAPPY_LIBRARY})
 
-dohle_test(kafka_test
-  SRCS codec_test.cc compression_test.cc error_code_test.cc malformed_test.cc messages_test.cc record_batch_test.cc text_test.cc
+# Prints messages and finds them by name (message_registry.h). Only tests and tools need this library.
+dohle_library(kafka_inspection PROFILE tool
+  SRCS printer.cc ${inspection_sources}
   DEPS kafka)
 
-dohle_fuzz(kafka_messages_fuzz SRCS messages_fuzz.cc DEPS kafka)
+dohle_test(kafka_test
+  SRCS codec_test.cc compression_test.cc error_code_test.cc malformed_test.cc messages_test.cc record_batch_test.cc text_test.cc
+  DEPS kafka_inspection)
+
+dohle_fuzz(kafka_messages_fuzz SRCS messages_fuzz.cc DEPS kafka_inspection)
 dohle_fuzz(kafka_record_batch_fuzz SRCS record_batch_fuzz.cc DEPS kafka)
 add_subdirectory(client)
 add_subdirectory(lag)

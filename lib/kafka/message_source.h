@@ -2,7 +2,6 @@
 #pragma once
 
 #include "lib/base/check.h"
-#include "lib/kafka/printer.h"
 #include "lib/kafka/reader.h"
 #include "lib/kafka/writer.h"
 

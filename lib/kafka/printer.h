@@ -1,5 +1,5 @@
-// Prints messages on one line, for ToString of the generated code. Bounded: long texts, arrays and whole
-// messages are cut.
+// Prints a message on one line for the generated ToString functions. Long texts, arrays and messages are
+// truncated. A target that calls ToString on a message must depend on the library kafka_inspection.
 #pragma once
 
 #include <optional>

@@ -93,6 +93,14 @@ int64_t Reader::BytesLength(bool flexible, bool nullable) {
   return CheckedLength(flexible ? int64_t{UnsignedVarint()} - 1 : int64_t{Int32()}, nullable);
 }
 
+Text Reader::String(bool flexible) { return Sized(StringLength(flexible, false)); }
+
+Text Reader::Bytes(bool flexible) { return Sized(BytesLength(flexible, false)); }
+
+void Reader::SkipTaggedFields() {
+  TaggedFields([](uint32_t, Reader&) { return false; });
+}
+
 std::optional<Text> Reader::OptionalString(bool flexible, bool nullable) {
   const int64_t length = StringLength(flexible, nullable);
   if (length == kNull) return std::nullopt;

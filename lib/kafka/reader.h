@@ -61,9 +61,9 @@ class Reader {
 
   // Lengths are compact (KIP-482) if `flexible`. Those without «Optional» fail on null; those with it fail on
   // null unless `nullable`.
-  Text String(bool flexible) { return Sized(StringLength(flexible, false)); }
+  Text String(bool flexible);
   std::optional<Text> OptionalString(bool flexible, bool nullable);
-  Text Bytes(bool flexible) { return Sized(BytesLength(flexible, false)); }
+  Text Bytes(bool flexible);
   std::optional<Text> OptionalBytes(bool flexible, bool nullable);
   Records ReadRecords(bool flexible) { return Records(Sized(BytesLength(flexible, false)).view()); }
   std::optional<Records> OptionalRecords(bool flexible, bool nullable);
@@ -94,9 +94,7 @@ class Reader {
       }
     }
   }
-  void SkipTaggedFields() {
-    TaggedFields([](uint32_t, Reader&) { return false; });
-  }
+  void SkipTaggedFields();
 
  private:
   template <typename T>

@@ -54,6 +54,15 @@ void Writer::Part(const Records::Part& part) {
   }
 }
 
+void Writer::LongUvarint(uint64_t value) {
+  Reserve(10);
+  while (value >= 0x80) {
+    buffer_[used_++] = static_cast<char>(value | 0x80);
+    value >>= 7;
+  }
+  buffer_[used_++] = static_cast<char>(value);
+}
+
 void Writer::Grow(size_t size) { buffer_.resize(used_ + std::max({size, used_, size_t{64}})); }
 
 }  // namespace dohle::kafka

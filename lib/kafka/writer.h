@@ -170,12 +170,8 @@ class Writer : public Sink<Writer> {
     used_ += sizeof(T);
   }
   void Uvarint(uint64_t value) {
-    Reserve(10);
-    while (value >= 0x80) {
-      buffer_[used_++] = static_cast<char>(value | 0x80);
-      value >>= 7;
-    }
-    buffer_[used_++] = static_cast<char>(value);
+    if (value < 0x80) return Number(static_cast<uint8_t>(value));
+    LongUvarint(value);
   }
   void Raw(const char* data, size_t size) {
     if (size == 0) return;
@@ -191,6 +187,7 @@ class Writer : public Sink<Writer> {
       Grow(size);
   }
   void Grow(size_t size);
+  void LongUvarint(uint64_t value);
 
   std::string buffer_;  // of which the first used_ bytes are written
   size_t used_ = 0;

@@ -26,9 +26,8 @@ dohle_test(k8s_rest_test
 
 dohle_test(k8s_tls_test
   SRCS rest_client_tls_test.cc
-  DEPS k8s_rest env_posix TIMEOUT 600)
-set_tests_properties(k8s_tls_test PROPERTIES ENVIRONMENT
-  "LSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/testing/lsan_suppressions.txt")
-target_compile_definitions(k8s_tls_test PRIVATE TLS_SERVER="${CMAKE_CURRENT_SOURCE_DIR}/testing/tls_server.py")
+  DEPS k8s_rest env_posix TIMEOUT 600
+  DEFINES TLS_SERVER="${CMAKE_CURRENT_SOURCE_DIR}/testing/tls_server.py"
+  ENVIRONMENT LSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/testing/lsan_suppressions.txt)
 
 dohle_fuzz(k8s_object_fuzz SRCS object_fuzz.cc DEPS k8s)

@@ -5,4 +5,3 @@ dohle_library(operator_resources
 dohle_test(operator_resources_test
   SRCS made_of_test.cc objects_test.cc quorum_test.cc
   DEPS operator_resources)
-target_compile_definitions(operator_resources_test PRIVATE DOHLE_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")

@@ -3,13 +3,11 @@ add_test(NAME kafka_schema_conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/schem
 set_tests_properties(kafka_schema_conformance PROPERTIES LABELS conformance TIMEOUT 900)
 
 # Not a dohle_test: run.sh makes what it reads first.
-add_executable(kafka_vectors_test codec/vectors_test.cc)
-target_link_libraries(kafka_vectors_test PRIVATE dohle_options kafka GTest::gtest GTest::gtest_main)
+dohle_program(kafka_vectors_test ON_REQUEST SRCS codec/vectors_test.cc DEPS kafka_inspection GTest::gtest GTest::gtest_main)
 add_test(NAME kafka_codec_conformance
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/codec/run.sh $<TARGET_FILE:kafka_vectors_test> ${CMAKE_BINARY_DIR}/kafka_vectors)
 set_tests_properties(kafka_codec_conformance PROPERTIES LABELS "conformance;long" TIMEOUT 900)
-add_executable(config_dump config/config_dump.cc)
-target_link_libraries(config_dump PRIVATE broker_config)
+dohle_program(config_dump ON_REQUEST SRCS config/config_dump.cc DEPS broker_config)
 add_test(NAME kafka_config_conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/config/run.sh $<TARGET_FILE:config_dump>)
 set_tests_properties(kafka_config_conformance PROPERTIES LABELS "conformance;long" TIMEOUT 900)
 

@@ -1,3 +1,5 @@
+set(DOHLE_PROFILE operator)
+
 # What the operator believes of brokers, held against theirs.
 dohle_test(operator_live_config_test
   SRCS config_keys_test.cc live_config_test.cc

@@ -61,7 +61,7 @@ class ThirdParty(unittest.TestCase):
             self.assertEqual(self.check("broker/server/a.cc", header), ["third party"], header)
 
     def test_inside_its_adapter(self):
-        self.assertEqual(self.check("lib/env/posix/a.cc", "asio.hpp"), [])
+        self.assertEqual(self.check("lib/env/posix/a.cc", "sys/socket.h"), [])
         self.assertEqual(self.check("lib/base/log.cc", "spdlog/spdlog.h"), [])
 
     def test_unknown_library(self):

@@ -1,3 +1,5 @@
+set(DOHLE_PROFILE operator)
+
 # The operator's topics against a real broker and a real API store, in a simulated world.
 dohle_test(topics_test
   SRCS admin_test.cc controller_test.cc reconciler_test.cc throttle_test.cc world.cc

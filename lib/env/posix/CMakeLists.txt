@@ -3,10 +3,11 @@ dohle_library(env_posix
        posix_listener.cc posix_process_launcher.cc posix_transport.cc socket.cc thread_pool.cc
   DEPS env Threads::Threads)
 
+if(DOHLE_FUZZ OR "undefined" IN_LIST DOHLE_SANITIZE)
+  set(test_defines DOHLE_UNDEFINED_SANITIZER)
+endif()
 dohle_test(env_posix_test
   SRCS posix_env_test.cc posix_file_system_test.cc posix_process_launcher_test.cc
        posix_transport_test.cc
-  DEPS env_posix)
-if(DOHLE_FUZZ OR "undefined" IN_LIST DOHLE_SANITIZE)
-  target_compile_definitions(env_posix_test PRIVATE DOHLE_UNDEFINED_SANITIZER)
-endif()
+  DEPS env_posix
+  DEFINES ${test_defines})

@@ -84,9 +84,10 @@ class ClusterClient {
     const ApiKey key = Request::kApiKey;
     StatusOr<Slot> slot = co_await Reserve(std::move(route), key, Intersect(versions, Request::kVersions));
     if (!slot.ok()) co_return slot.status();
-    const std::shared_ptr<BrokerConnection> connection = slot->connection;
-    const int16_t version = slot->version;
-    co_return co_await connection->Call<Response>(std::move(request), version);
+    // BrokerConnection::Call would do the same, but the compiler would build one more coroutine for each API.
+    BrokerConnection& connection = *slot->connection;
+    StatusOr<std::string> received = co_await connection.Exchange(connection.Prepare(request, slot->version));
+    co_return BrokerConnection::Read<Response>(std::move(received), key, slot->version);
   }
 
   // Asks for brokers and controller anew.

@@ -67,6 +67,8 @@ class BrokerConnection {
   bool closed() const;
 
  private:
+  friend class ClusterClient;
+
   struct Frame {
     int32_t correlation_id = 0;
     std::string bytes;

@@ -54,6 +54,10 @@ std::string SnakeCase(const std::string& name) {
   return snake;
 }
 
+std::string Include(const Message& message) {
+  return "#include \"lib/kafka/messages/" + SnakeCase(message.name) + ".h\"";
+}
+
 std::string ApiName(const Message& request) {
   const std::string suffix = request.kind == "request" ? "Request" : "Response";
   return request.name.substr(0, request.name.size() - suffix.size());

@@ -11,6 +11,9 @@ namespace dohle::kafka::generator {
 std::string SnakeCase(const std::string& name);  // ProduceRequest -> produce_request
 std::string ApiName(const Message& request);     // ProduceRequest -> Produce
 
+// Returns the #include directive for the message's header.
+std::string Include(const Message& message);
+
 // The fewest bytes that a value of `message_struct` takes in any version, at least 1.
 int MinSize(const Message& message, const Struct& message_struct);
 int MinElementSize(const Message& message, const Field& array);
@@ -24,6 +27,7 @@ std::string ApiKeysHeader(const Messages& messages);
 std::string ApiKeysSource(const Messages& messages);
 std::string MetadataRecordHeader(const Messages& messages);
 std::string MetadataRecordSource(const Messages& messages);
+std::string PrintersSource(const Messages& messages);
 std::string RegistrySource(const Messages& messages);
 
 // Appends lines with the indentation of the braces that are open.

@@ -1,5 +1,5 @@
-// The bodies of Decode, Encode, EncodedSize and ToString. Writing is a template over its sink
-// (lib/kafka/writer.h), so size and bytes come from the same text.
+// Generates the definitions of Decode, Encode and EncodedSize. The code that writes a message is a template
+// over its sink (lib/kafka/writer.h), so that the size and the bytes cannot disagree.
 #include <algorithm>
 
 #include "lib/kafka/generator/emit.h"
@@ -87,14 +87,6 @@ class SourceEmitter {
       Guarded(Condition(field.versions, fields.versions), [&] { Read("reader", field); });
     }
     AddTagsRead(fields);
-    out_.Add("}");
-    out_.Add("");
-    out_.Add("static void PrintFields([[maybe_unused]] Printer& out, [[maybe_unused]] const " + type +
-             "& m) {");
-    for (const Field& field : fields.fields) {
-      const std::string method = field.base == Base::kBytes ? "BytesField" : "Field";
-      out_.Add("out." + method + "(\"" + field.name + "\", m." + field.name + ");");
-    }
     out_.Add("}");
   }
 
@@ -334,12 +326,6 @@ class SourceEmitter {
     out_.Add("void Encode(const " + name + "& message, int16_t version, Writer& writer) {");
     out_.Add("DOHLE_CHECK(" + name + "::kVersions.contains(version));");
     out_.Add("WriteFields(writer, message, version);");
-    out_.Add("}");
-    out_.Add("");
-    out_.Add("std::string ToString(const " + name + "& message) {");
-    out_.Add("Printer out(" + name + "::kName);");
-    out_.Add("PrintFields(out, message);");
-    out_.Add("return out.Finish();");
     out_.Add("}");
     out_.Add("");
   }

@@ -20,10 +20,6 @@ std::string Versions(Range range) {
   return "{" + std::to_string(range.min) + ", " + std::to_string(range.max) + "}";
 }
 
-std::string Include(const Message& message) {
-  return "#include \"lib/kafka/messages/" + SnakeCase(message.name) + ".h\"";
-}
-
 std::string Listeners(const Message& message) {
   std::string mask;
   for (const std::string& listener : message.listeners) {
@@ -254,10 +250,6 @@ std::string MetadataRecordSource(const Messages& messages) {
   out.Add("size_t EncodedSize(const MetadataRecord& record, int16_t version) {");
   out.Add(
       "return std::visit([version](const auto& message) { return FramedSize(message, version); }, record);");
-  out.Add("}");
-  out.Add("");
-  out.Add("std::string ToString(const MetadataRecord& record) {");
-  out.Add("return std::visit([](const auto& message) { return ToString(message); }, record);");
   out.Add("}");
   out.Add("");
   out.Add("}  // namespace dohle::kafka");

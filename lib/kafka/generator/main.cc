@@ -71,6 +71,7 @@ int Run(const fs::path& schemas, const fs::path& output) {
       {"api_keys.cc", ApiKeysSource(messages)},
       {"metadata_record.h", MetadataRecordHeader(messages)},
       {"metadata_record.cc", MetadataRecordSource(messages)},
+      {"printers.cc", PrintersSource(messages)},
       {"registry.cc", RegistrySource(messages)},
   };
   for (const Message& message : messages) {

@@ -1,5 +1,5 @@
 # Computes consumer lag. The broker and the operator both use this library.
-dohle_library(kafka_lag
+dohle_library(kafka_lag PROFILE compact
   SRCS lag_meter.cc lag_series.cc lag_tracker.cc log_reader.cc
   DEPS kafka_client)
 

@@ -7,7 +7,6 @@ dohle_test(reconcile_autoscaling_test
   SRCS broker_decider_test.cc broker_page_test.cc test_loads.cc partition_decider_test.cc rate_trail_test.cc
        sliding_extremes_test.cc
   DEPS reconcile_autoscaling)
-target_compile_definitions(reconcile_autoscaling_test PRIVATE DOHLE_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
 
 # Who feeds them and does what they decide.
 dohle_library(reconcile_scalers

@@ -1,3 +1,6 @@
+# The planner searches large clusters, so it is optimised for speed, unlike the rest of the operator.
+set(DOHLE_PROFILE common)
+
 # Where replicas shall be: pure, over reconcile/kafka/topology.h.
 dohle_library(reconcile_balancing
   SRCS balance_plan.cc balance_summary.cc balance_trail.cc balance_wave.cc copy_permits.cc destination.cc disks.cc fair_shares.cc hard_goals.cc leader_search.cc
@@ -9,4 +12,3 @@ dohle_test(reconcile_balancing_test
        traffic_page_test.cc
   DEPS reconcile_balancing env_sim
   TIMEOUT 600)
-target_compile_definitions(reconcile_balancing_test PRIVATE DOHLE_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")

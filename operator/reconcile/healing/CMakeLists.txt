@@ -6,4 +6,3 @@ dohle_library(reconcile_healing
 dohle_test(reconcile_healing_test
   SRCS heal_plan_test.cc heal_watch_test.cc
   DEPS reconcile_healing)
-target_compile_definitions(reconcile_healing_test PRIVATE DOHLE_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")

@@ -1,4 +1,4 @@
-# What the operator sees of Kafka clusters and asks of them.
+# Observes Kafka clusters and sends them the operator's requests.
 dohle_library(reconcile_kafka
   SRCS canary.cc kafka_admin_control.cc kafka_clients.cc
   DEPS kafka_client)

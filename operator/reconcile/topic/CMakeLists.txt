@@ -13,6 +13,5 @@ dohle_test(reconcile_topic_test
        growth_plan_test.cc
        topic_config_test.cc topic_owners_test.cc topic_throttle_test.cc
   DEPS reconcile_topic)
-target_compile_definitions(reconcile_topic_test PRIVATE DOHLE_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
 
 dohle_fuzz(broker_bytes_fuzz SRCS broker_bytes_fuzz.cc DEPS reconcile_topic)

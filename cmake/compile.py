@@ -1,0 +1,192 @@
+#!/usr/bin/env python3
+"""The compiler launcher: compiles a batch of sources with the same result as compiling each source separately.
+
+    compile.py TOP CCACHE COMPILER ARGUMENT...
+
+TOP is the top directory of the source tree. CCACHE is the path of ccache, or "none".
+
+Most of the work on a C++ source is spent on templates that its neighbours instantiate, too. DohleTargets.cmake
+therefore writes batch files that include several sources of a directory, which halves the build time. The sources of a
+batch would see each other's private names, so this launcher splits a batch whenever that could matter:
+
+- If a source mentions a name that an earlier source declares privately, the two are compiled apart. Otherwise the
+  compiler could silently choose an overload from the wrong file.
+- If a batch still does not compile, its sources are compiled one by one, and only their errors are reported.
+
+The linker then merges the parts into the one object file that the build expects.
+"""
+
+import hashlib
+import os
+import re
+import subprocess
+import sys
+
+BATCH_SUFFIX = ".batch.cc"
+
+_COMMENT_OR_LITERAL = re.compile(r"""//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\\n])+'""", re.S)
+_UNQUALIFIED_NAME = re.compile(r"(?<![\w.])(?<!->)(?<!\w::)[A-Za-z_]\w*")
+_TEMPLATE_ARGUMENTS = re.compile(r"<[^<>]*>|\[\[.*?\]\]")
+_DECLARED_NAME = re.compile(r"(\w+)(?: final)?\s*(?:[(={;\[]|: )")
+_OPERATOR = re.compile(r"\boperator\b")
+
+
+class Source:
+    """The names that one source file declares privately and the names that it mentions.
+
+    The scan relies on clang-format, which starts every declaration at namespace scope in the first column.
+    """
+
+    def __init__(self, path, text):
+        self.path = path
+        code = _COMMENT_OR_LITERAL.sub("", text)
+        self.mentioned = set(_UNQUALIFIED_NAME.findall(code))
+        self.aliases = {}  # Maps each name that `using` or `namespace a = b` introduces to its declaration.
+        self.private = set()
+        namespaces = []  # For each open namespace, whether it is anonymous.
+        for line, original in _first_column_lines(text):
+            if line.startswith("namespace") and line.endswith("{"):
+                namespaces.append(line == "namespace {")
+            elif original.startswith("}  // namespace"):
+                del namespaces[-1:]
+            elif line.startswith("#define "):
+                self.private.add(re.split(r"\W", line[len("#define "):])[0])
+            elif line.startswith(("using ", "namespace ")):
+                self.aliases[_declared_name(line)] = line
+            elif any(namespaces) or line.startswith(("static ", "constexpr ", "const ")):
+                name = _declared_name(line)
+                if name and not name.isupper():  # A name in capitals is a macro such as TEST.
+                    self.private.add(name)
+
+    def affects(self, later):
+        """Returns whether compiling `later` after this source in one unit could change its meaning."""
+        return bool(self.private & later.mentioned) or any(
+            later.aliases.get(name, declaration) != declaration for name, declaration in self.aliases.items())
+
+
+def _first_column_lines(text):
+    """Yields each line of code that starts in the first column, without and with its comment."""
+    text = _COMMENT_OR_LITERAL.sub(lambda match: match[0] if match[0].startswith("//") else '""', text)
+    for original in text.splitlines():
+        line = original.partition("//")[0].rstrip()
+        if line and not line[0].isspace():
+            yield line, original
+
+
+def _declared_name(line):
+    if _OPERATOR.search(line):
+        return None  # The types of its operands select an operator, and its name is never written in a call.
+    count = 1
+    while count:
+        line, count = _TEMPLATE_ARGUMENTS.subn("", line)
+    match = _DECLARED_NAME.search(line)
+    return match and match[1]
+
+
+def partition(sources):
+    """Distributes the sources over few lists, such that no source in a list affects a later one."""
+    parts = []
+    for source in sources:
+        for part in parts:
+            # The source must come after all sources that it affects, and before all that affect it.
+            position = max((index + 1 for index, other in enumerate(part) if source.affects(other)), default=0)
+            first_obstacle = next((index for index, other in enumerate(part) if other.affects(source)), len(part))
+            if position <= first_obstacle:
+                part.insert(first_obstacle, source)
+                break
+        else:
+            parts.append([source])
+    return parts
+
+
+def _read(path):
+    with open(path, encoding="utf-8", errors="replace") as file:
+        return file.read()
+
+
+def _write(path, text):
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(text)
+
+
+def _prerequisites(dependency_file):
+    """Returns the paths in a dependency file, with their spaces still escaped."""
+    return re.findall(r"(?:\\ |\S)+", _read(dependency_file).replace("\\\n", " ").partition(": ")[2])
+
+
+class Command:
+    """One compiler command line as CMake writes it."""
+
+    def __init__(self, top, ccache, arguments):
+        self.top = top
+        self.launcher = [] if ccache == "none" else [ccache]
+        self.arguments = arguments
+        self.source, self.output, self.dependency_file = (
+            arguments[arguments.index(option) + 1] for option in ("-c", "-o", "-MF"))
+
+    def run(self):
+        """Compiles, and returns the exit code."""
+        if self.output.endswith((".pch", ".gch")):
+            return self._precompile()
+        if self.source.endswith(BATCH_SUFFIX):
+            return self._compile_batch()
+        return subprocess.call(self.launcher + self.arguments)
+
+    def _precompile(self):
+        """Compiles a precompiled header, and writes the checksum by which ccache identifies it.
+
+        The header contains absolute paths, so it is never cached. Its checksum covers only the options and the contents
+        of its inputs, which lets different checkouts share the cached objects that use it.
+        """
+        code = subprocess.call(self.arguments)
+        if code == 0:
+            checksum = hashlib.sha256(" ".join(self.arguments).replace(self.top, "").encode())
+            for path in _prerequisites(self.dependency_file):
+                checksum.update(_read(path.replace("\\ ", " ")).encode())
+            _write(self.output + ".sum", checksum.hexdigest())
+        return code
+
+    def _compile_batch(self):
+        paths = re.findall(r'#include "(.*)"', _read(self.source))
+        sources = [Source(path, _read(os.path.join(self.top, path))) for path in paths]
+        objects = []
+        for part in partition(sources):
+            if not self._compile_part(part, objects):
+                if len(part) == 1 or not all([self._compile_part([source], objects) for source in part]):
+                    return 1
+        # The first prerequisite of each part is its temporary source, which the build system must not watch.
+        prerequisites = dict.fromkeys(path for name in objects for path in _prerequisites(name + ".d")[1:])
+        _write(self.dependency_file, f"{self.output}: {' '.join(prerequisites)}\n")
+        if len(objects) == 1:
+            os.replace(objects[0], self.output)
+            return 0
+        return subprocess.call(["ld", "--relocatable", "-o", self.output, *objects])
+
+    def _compile_part(self, part, objects):
+        """Compiles the sources as one unit and appends its object file to `objects`. Returns whether it succeeded.
+
+        Errors in a unit of several sources are not printed, because the combination may have caused them.
+        """
+        source = f"{self.output}.{len(objects)}.cc"
+        output = f"{self.output}.{len(objects)}.o"
+        _write(source, "".join(f'#include "{member.path}"\n' for member in part))
+        replacements = {self.source: source, self.output: output, self.dependency_file: output + ".d"}
+        result = subprocess.run(self.launcher + [replacements.get(word, word) for word in self.arguments],
+                                stderr=subprocess.PIPE, check=False)
+        if result.returncode == 0 or len(part) == 1:
+            sys.stderr.buffer.write(result.stderr)
+        if result.returncode != 0:
+            return False
+        objects.append(output)
+        return True
+
+
+def main(top, ccache, *arguments):
+    # ccache needs the sloppiness for precompiled headers. In depend mode it does not run the preprocessor separately.
+    os.environ.update(CCACHE_SLOPPINESS="pch_defines,time_macros", CCACHE_BASEDIR=top, CCACHE_DEPEND="1",
+                      CCACHE_PCH_EXTSUM="1")
+    return Command(top, ccache, list(arguments)).run()
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

@@ -1,1 +1,0 @@
-// Nothing: the headers are what is compiled (prelude.h).
