@@ -1,92 +1,129 @@
-# The front door. `make help` lists the targets; CONTRIBUTING.md says more.
-# Variables: ARGS (passed on by run, run-broker, local, chaos, e2e and bench), SECONDS_EACH (fuzz), SIM_SECONDS and SEEDS (sim), JOBS.
+# `make help` lists the targets. CONTRIBUTING.md explains how to use them.
 SHELL := /bin/bash
 .DEFAULT_GOAL := build
-.PHONY: build run run-broker test unit local chaos e2e bench fuzz sim image manifests format format-check tidy clean help
-.PHONY: deps-build deps-test deps-check deps-chaos deps-e2e
+# The targets share one build directory, and the suites must not compete for the processor.
+.NOTPARALLEL:
+.PHONY: run run-broker programs build configure image package push manifests clean help
+.PHONY: test test-all unit unit-all conformance local interop chaos e2e install-tests sanitizers fuzz sim bench
+.PHONY: format format-check tidy
 
 JOBS ?= $(shell nproc)
+export JOBS
 SECONDS_EACH ?= 60
 SIM_SECONDS ?= 120
 SEEDS ?= 200
 SOURCES = git ls-files --cached --others --exclude-standard -- '*.h' '*.cc'
+NINJA = ninja -j $(JOBS)
+CTEST = ctest --output-on-failure --no-tests=error -j $(JOBS)
+# Scenarios mostly wait for brokers and clients, so two of them run on each core.
+SCENARIO_JOBS ?= $(shell echo $$(($(JOBS) < 6 ? 2 * $(JOBS) : 12)))
 
-build: deps-build  ## builds everything into build/ (release preset); programs are in build/bin
-	@[[ -e build/build.ninja ]] || cmake --preset release -Wno-dev
-	@ninja -C build -j $(JOBS)
+# Configures build/ without the tests, unless it is configured already. The programs need no test libraries.
+CONFIGURE_PROGRAMS = [[ -e build/build.ninja ]] || cmake --preset release -Wno-dev --log-level=WARNING -DDOHLE_TESTS=OFF
 
-run: deps-build  ## runs what the YAML in ./dohle-local describes, at first manifests/samples/quickstart.yaml (ARGS="--plain")
-	@[[ -e build/build.ninja ]] || cmake --preset release -Wno-dev
-	@ninja -C build -j $(JOBS) dohle-operator dohle-broker
+## Running
+run: deps-build  ## Builds and starts the cluster that ./dohle-local describes, at first the quickstart (ARGS=--plain)
+	@$(CONFIGURE_PROGRAMS)
+	@$(NINJA) -C build dohle-operator dohle-broker
 	@[[ -e dohle-local ]] || { mkdir dohle-local && cp manifests/samples/quickstart.yaml dohle-local/; }
 	@exec build/bin/dohle-operator --local dohle-local $(ARGS)
 
-run-broker: deps-build  ## starts a bare broker: localhost:9092, data in ./dohle-data, metrics on port 9404 (ARGS="server.properties")
-	@[[ -e build/build.ninja ]] || cmake --preset release -Wno-dev
-	@ninja -C build -j $(JOBS) dohle-broker
+run-broker: deps-build  ## Builds and starts one broker on localhost:9092 with data in ./dohle-data (ARGS=server.properties)
+	@$(CONFIGURE_PROGRAMS)
+	@$(NINJA) -C build dohle-broker
 	@exec build/bin/dohle-broker $(ARGS)
 
-test: deps-test unit  ## builds, runs the unit tests, then real clients and tools against the broker
-	@tests/run conformance/ local/ -- -n 4
-	@tests/run interop/ -- -m quick
+## Building
+programs: deps-build  ## Builds the broker, the operator and the kubectl plugin into build/bin
+	@$(CONFIGURE_PROGRAMS)
+	@$(NINJA) -C build dohle-broker dohle-operator kubectl-dohle
 
-local: deps-test build  ## the operator without Kubernetes, as a user meets it (ARGS="-k topic_")
-	@tests/run local/ -- -n 4 $(ARGS)
+build: configure  ## Builds the programs and the tests into build/bin
+	@$(NINJA) -C build
 
-unit: build  ## builds and runs what ctest runs: unit tests, simulations, tests/tidy
-	@ctest --test-dir build --output-on-failure -j $(JOBS)
+configure:
+	@cmake/install_dependencies.sh build test
+	@[[ -e build/build.ninja ]] && grep -q '^DOHLE_TESTS:BOOL=ON' build/CMakeCache.txt || \
+	  cmake --preset release -Wno-dev --log-level=WARNING -DDOHLE_TESTS=ON
 
-chaos: deps-test deps-chaos build  ## real clusters in network namespaces: cuts, kills, full disks, wrong clocks; needs root (ARGS="-k deaf")
-	@tests/run chaos/ -- $(ARGS)
-
-e2e: deps-e2e image  ## runs Dohle on a real Kubernetes that it brings up itself; needs root (ARGS="--keep-lab", "-k topic_")
-	@tests/run e2e/ -- $(ARGS)
-
-bench: deps-test build  ## measures Dohle beside Apache Kafka and a bare loop (ARGS="--quick", "--only produce-100")
-	@tests/bench/run $(ARGS)
-
-fuzz: deps-build deps-check  ## fuzzes every decoder for SECONDS_EACH=60 seconds each
-	@tests/fuzz/run $(SECONDS_EACH)
-
-sim: build  ## new seeds: clusters of 1, 3 and 5 for SIM_SECONDS=120, SEEDS=200 of the smaller simulations; a failure prints its seed
-	@DOHLE_SIM_FIRST=$${DOHLE_SIM_FIRST:-$$(date +%s)} DOHLE_SIM_SECONDS=$(SIM_SECONDS) DOHLE_SIM_SEEDS=$(SEEDS) \
-	  ctest --test-dir build --output-on-failure -L sim --no-tests=error
-
-programs: deps-build  ## builds the broker, the operator and the kubectl plugin into build/bin
-	@[[ -e build/build.ninja ]] || cmake --preset release -Wno-dev
-	@ninja -C build -j $(JOBS) dohle-broker dohle-operator kubectl-dohle
-
-.PHONY: programs package push deps-package
-
-image: programs  ## writes OCI images of the broker and the operator to build/image/
+image: programs  ## Writes OCI images of the broker and the operator to build/image
 	@for program in dohle-broker dohle-operator; do \
 	  python3 packaging/image.py --program $$program --binary build/bin/$$program --output build/image/$$program.tar || exit 1; done
 
-package: deps-package programs  ## writes a Debian package and a relocatable archive to build/package/
+package: deps-package programs  ## Writes a Debian package and a relocatable archive to build/package
 	@python3 packaging/package.py
 
 # Nothing is built if REGISTRY is missing, or if ENGINE has already built the images from the Containerfile.
-push: $(if $(REGISTRY),$(if $(ENGINE),,deps-package image))  ## publishes the images and Helm charts to REGISTRY (ENGINE=docker, PLAIN_HTTP=1)
+push: $(if $(REGISTRY),$(if $(ENGINE),,deps-package image))  ## Publishes the images and charts to REGISTRY (ENGINE=docker, PLAIN_HTTP=1)
 	@python3 packaging/push.py --registry '$(REGISTRY)' $(if $(ENGINE),--engine '$(ENGINE)') $(if $(filter-out 0,$(PLAIN_HTTP)),--plain-http)
 
-manifests: deps-e2e  ## writes what is copied or generated in charts/ and manifests/
+manifests: deps-e2e  ## Regenerates the derived files in charts/ and manifests/
 	@PATH="$$(tests/e2e/kube/lab programs | tail -1):$$PATH" charts/generate
 
-format: deps-check  ## formats every source with clang-format
+clean:  ## Removes the build directories, but no data
+	@rm -rf build build-*
+
+## Testing (tests/run NAME runs single tests)
+test: unit  ## Runs the unit tests, the simulations and the main scenarios with real brokers and clients
+	@DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-1} tests/run --no-build -- -m quick -n $(SCENARIO_JOBS) -q
+
+test-all: unit-all conformance local interop chaos e2e install-tests sanitizers fuzz  ## Runs every suite; needs root
+
+unit: build  ## Runs the unit tests and the simulations with a few fixed seeds
+	@$(CTEST) --test-dir build --label-exclude long
+
+unit-all: deps-test-all build  ## Runs everything that ctest knows, with many seeds and large inputs
+	@$(NINJA) -C build tools
+	@DOHLE_TEST_SCALE=full DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-$$(date +%s)} $(CTEST) --test-dir build
+
+conformance:  ## Compares the broker's responses with Apache Kafka's, and checks the dashboards' queries
+	@tests/run conformance/wire conformance/dashboards -- $(ARGS)
+
+local:  ## Runs all scenarios of the operator without Kubernetes
+	@tests/run tests/local -- -n $(SCENARIO_JOBS) $(ARGS)
+
+interop:  ## Runs real clients, Apache Kafka's tools and mixed clusters
+	@tests/run tests/interop -- -n $(JOBS) $(ARGS)
+
+chaos:  ## Cuts networks, kills brokers, fills disks and moves clocks; needs root
+	@tests/run tests/chaos -- $(ARGS)
+
+e2e:  ## Starts a real Kubernetes and runs the chart and the operator on it; needs root
+	@tests/run tests/e2e -- $(ARGS)
+
+install-tests:  ## Tests the packages, the images and the README's commands in minimal Debian systems; needs root
+	@tests/run tests/install -- $(ARGS)
+
+sanitizers: deps-build deps-test deps-check  ## Runs the C++ tests under the address, undefined behaviour and thread sanitizers
+	@cmake --preset fuzz -Wno-dev --log-level=WARNING
+	@$(NINJA) -C build-fuzz
+	@$(CTEST) --test-dir build-fuzz --label-regex 'unit|sim' --label-exclude long
+	@tests/run --preset tsan lib/base lib/env/...
+
+fuzz: deps-build deps-test deps-check  ## Fuzzes every decoder for SECONDS_EACH seconds
+	@tests/fuzz/run $(SECONDS_EACH)
+
+sim: build  ## Runs the simulations with new seeds: the broker's for SIM_SECONDS, the others with SEEDS seeds
+	@DOHLE_SIM_FIRST=$${DOHLE_SIM_FIRST:-$$(date +%s)} DOHLE_SIM_SECONDS=$(SIM_SECONDS) DOHLE_SIM_SEEDS=$(SEEDS) \
+	  ctest --test-dir build --output-on-failure -L sim --no-tests=error
+
+bench: deps-test-all configure programs  ## Measures Dohle beside Apache Kafka and a bare loop (ARGS=--quick)
+	@$(NINJA) -C build dohle-load dohle-image-load dohle-balance-bench
+	@tests/bench/run $(ARGS)
+
+## Style
+format: deps-check  ## Formats every C++ file
 	@$(SOURCES) | xargs -r clang-format-19 -i
 
-format-check: deps-check  ## says which sources aren't formatted
-	@$(SOURCES) | xargs -r clang-format-19 --dry-run -Werror
+format-check: deps-check  ## Lists the C++ files that are not formatted
+	@$(SOURCES) | xargs -r -P $(JOBS) -n 100 clang-format-19 --dry-run -Werror
 
-tidy: build deps-check  ## layers and style (tests/tidy), then clang-tidy over FILES (default: what differs from main)
+tidy: build deps-check  ## Checks the layers and the style, and runs clang-tidy on FILES (default: the changed files)
 	@tests/tidy/run
 	@tests/tidy/clang_tidy $(FILES)
 
-clean:  ## removes what was built; data stays
-	@rm -rf build build-*
+help:
+	@sed -nE 's/^## (.*)/\n\1/p; s/^([a-z0-9-]+):.*## /  \1\t/p' $(MAKEFILE_LIST) | expand -t 17
 
-help:  ## lists the targets
-	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## */\t/' | expand -t 14
-
-deps-build deps-test deps-check deps-chaos deps-e2e deps-package: deps-%:
+deps-%:
 	@cmake/install_dependencies.sh $*

@@ -93,8 +93,10 @@ def dependency_groups(scenarios):
     for test_id, markers in scenarios.items():
         if test_id.startswith("e2e/"):
             groups.add("e2e")
-        elif "quick" not in markers:
+        elif not {"quick", "ci"}.intersection(markers):
             groups.add("test-all")
+        if test_id.startswith("install/"):
+            groups.add("package")
         if "chaos" in test_id.partition("::")[0]:
             groups.add("chaos")
     return sorted(groups)
