@@ -120,7 +120,9 @@ class Command:
     def __init__(self, top, ccache, arguments):
         self.top = top
         self.launcher = [] if ccache == "none" else [ccache]
-        self.arguments = arguments
+        # ccache makes most paths relative itself, but not those of the precompiled header, which follow -Xclang.
+        self.arguments = [os.path.relpath(word) if previous == "-Xclang" and os.path.isabs(word) else word
+                          for previous, word in zip([None, *arguments], arguments)]
         self.source, self.output, self.dependency_file = (
             arguments[arguments.index(option) + 1] for option in ("-c", "-o", "-MF"))
 
