@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The compiler launcher: compiles a batch of sources with the same result as compiling each source separately.
+"""The compiler launcher: compiles a batch of sources, and keeps their private names from conflicting.
 
     compile.py TOP CCACHE COMPILER ARGUMENT...
 
@@ -13,7 +13,8 @@ batch would see each other's private names, so this launcher splits a batch when
   compiler could silently choose an overload from the wrong file.
 - If a batch still does not compile, its sources are compiled one by one, and only their errors are reported.
 
-The linker then merges the parts into the one object file that the build expects.
+The linker then merges the parts into the one object file that the build expects. The scan does not recognise private
+operators, or functions that only a template calls. Configure with DOHLE_BATCH_BYTES=0 to compile each source alone.
 """
 
 import hashlib
@@ -28,6 +29,7 @@ _COMMENT_OR_LITERAL = re.compile(r"""//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\
 _UNQUALIFIED_NAME = re.compile(r"(?<![\w.])(?<!->)(?<!\w::)[A-Za-z_]\w*")
 _TEMPLATE_ARGUMENTS = re.compile(r"<[^<>]*>|\[\[.*?\]\]")
 _DECLARED_NAME = re.compile(r"(\w+)(?: final)?\s*(?:[(={;\[]|: )")
+_TEMPORARY_SOURCE = re.compile(r"\.o\.\d+\.cc$")
 _OPERATOR = re.compile(r"\boperator\b")
 
 
@@ -61,7 +63,7 @@ class Source:
     def affects(self, later):
         """Returns whether compiling `later` after this source in one unit could change its meaning."""
         return bool(self.private & later.mentioned) or any(
-            later.aliases.get(name, declaration) != declaration for name, declaration in self.aliases.items())
+            name in later.mentioned and later.aliases.get(name) != declaration for name, declaration in self.aliases.items())
 
 
 def _first_column_lines(text):
@@ -156,8 +158,9 @@ class Command:
             if not self._compile_part(part, objects):
                 if len(part) == 1 or not all([self._compile_part([source], objects) for source in part]):
                     return 1
-        # The first prerequisite of each part is its temporary source, which the build system must not watch.
-        prerequisites = dict.fromkeys(path for name in objects for path in _prerequisites(name + ".d")[1:])
+        # The temporary sources are written after this command has started, so Ninja would always find them too new.
+        prerequisites = dict.fromkeys(path for name in objects for path in _prerequisites(name + ".d")
+                                      if not _TEMPORARY_SOURCE.search(path))
         _write(self.dependency_file, f"{self.output}: {' '.join(prerequisites)}\n")
         if len(objects) == 1:
             os.replace(objects[0], self.output)

@@ -58,6 +58,12 @@ class BatchTest(unittest.TestCase):
         self.assert_returns_1_and_2(source("constexpr int kValue = 1;", "First", "kValue"),
                                     "enum { kValue = 2 };\n" + source("", "Second", "kValue"), units=1)
 
+    def test_a_using_declaration_does_not_add_an_overload(self):
+        self.assert_returns_1_and_2("namespace other {\ninline int Value(int) { return 1; }\n}  // namespace other\n" +
+                                    source("using other::Value;", "First", "Value(0)"),
+                                    "namespace app {\ninline int Value(long) { return 2; }\n}  // namespace app\n" +
+                                    source("", "Second", "Value(0)"), units=1)
+
     def test_a_macro_does_not_leak(self):
         self.assert_returns_1_and_2("#define VALUE 1\n" + source("", "First", "VALUE"),
                                     "#ifndef VALUE\n#define VALUE 2\n#endif\n" + source("", "Second", "VALUE"), units=2)

@@ -1,5 +1,5 @@
 // How long loading takes, and what an offset commit costs in the core.
-//   build/bin/broker_coordinator_bench
+//   ninja -C build broker_coordinator_bench && build/bin/broker_coordinator_bench
 #include <benchmark/benchmark.h>
 
 #include <string>
