@@ -21,16 +21,15 @@ constexpr int16_t kFirstVersionWithoutWaiting = 1;  // of AddRaftVoter (KIP-1186
 constexpr int64_t kMaxSnapshotBytes = int64_t{4} << 30;
 
 using kafka::ErrorCode;
+using kafka::client::AnyRequest;
+using kafka::client::RawResponse;
+using Outcome = std::optional<StatusOr<RawResponse>>;
 
-template <typename Response>
-using Outcome = std::optional<StatusOr<kafka::client::Answer<Response>>>;
-
-template <typename Response, typename Request>
-env::Task<void> Exchange(QuorumPeers* peers, env::Endpoint to, Request request, kafka::VersionRange versions,
-                         QuorumMember::Wake wake, std::shared_ptr<Outcome<Response>> outcome,
-                         env::RunningTasks::Hold) {
-  auto answer = co_await peers->Call<Response>(std::move(to), Traffic::kFetch, std::move(request), versions);
-  outcome->emplace(std::move(answer));
+env::Task<void> Exchange(QuorumPeers* peers, env::Endpoint to, AnyRequest request,
+                         kafka::VersionRange versions, QuorumMember::Wake wake,
+                         std::shared_ptr<Outcome> outcome, env::RunningTasks::Hold) {
+  auto response = co_await peers->CallRaw(std::move(to), Traffic::kFetch, std::move(request), versions);
+  outcome->emplace(std::move(response));
   wake->Set(true);
 }
 
@@ -139,19 +138,17 @@ env::Task<Status> QuorumFollower::Flush() {
   co_return co_await member_.Perform(member_.Step(raft::Flushed{log.recovery_point()}));
 }
 
-template <typename Response, typename Request>
-env::Task<StatusOr<kafka::client::Answer<Response>>> QuorumFollower::Call(const Plan& plan, Request request,
-                                                                          kafka::VersionRange versions) {
+env::Task<StatusOr<RawResponse>> QuorumFollower::CallRaw(const Plan& plan, AnyRequest request,
+                                                         kafka::VersionRange versions) {
   auto wake = std::make_shared<env::OneShot<bool>>();
-  auto outcome = std::make_shared<Outcome<Response>>();
+  auto outcome = std::make_shared<Outcome>();
   {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
     if (!Holds(plan)) co_return MakeStatus(StatusCode::kCancelled, "the leader has changed");
     member_.set_fetch_under_way(wake);
   }
-  env::Spawn(*member_.options().executor,
-             Exchange<Response, Request>(member_.peers(), plan.endpoint, std::move(request), versions, wake,
-                                         outcome, member_.tasks().Take()));
+  env::Spawn(*member_.options().executor, Exchange(member_.peers(), plan.endpoint, std::move(request),
+                                                   versions, wake, outcome, member_.tasks().Take()));
   const std::optional<bool> answered = co_await wake->WaitForever();
   if (!*answered) co_return MakeStatus(StatusCode::kCancelled, "the leader has changed");
   co_return std::move(**outcome);

@@ -68,7 +68,12 @@ class QuorumFollower {
   // Sends and waits; kCancelled if meanwhile the plan no longer holds.
   template <typename Response, typename Request>
   env::Task<StatusOr<kafka::client::Answer<Response>>> Call(
-      const Plan& plan, Request request, kafka::VersionRange versions = Request::kVersions);
+      const Plan& plan, Request request, kafka::VersionRange versions = Request::kVersions) {
+    return kafka::client::AwaitResponse<Response>(
+        CallRaw(plan, kafka::client::AnyRequest(std::move(request)), versions));
+  }
+  env::Task<StatusOr<kafka::client::RawResponse>> CallRaw(const Plan& plan, kafka::client::AnyRequest request,
+                                                          kafka::VersionRange versions);
 
   QuorumMember& member_;
   size_t next_bootstrap_ = 0;

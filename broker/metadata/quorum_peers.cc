@@ -27,6 +27,18 @@ Status Closed() { return MakeStatus(StatusCode::kUnavailable, "this node stops")
 
 }  // namespace
 
+env::Task<StatusOr<kafka::client::RawResponse>> QuorumPeers::CallRaw(env::Endpoint to, Traffic traffic,
+                                                                     kafka::client::AnyRequest request,
+                                                                     kafka::VersionRange versions) {
+  StatusOr<LinkPtr> link = co_await Connect(std::move(to), traffic);
+  if (!link.ok()) co_return link.status();
+  StatusOr<int16_t> version = Choose(**link, request.key(), versions);
+  if (!version.ok()) co_return version.status();
+  auto response = co_await (*link)->connection->CallRaw(std::move(request), *version);
+  if (absl::IsUnavailable(response.status())) co_return Broken(response.status());
+  co_return response;
+}
+
 StatusOr<int16_t> QuorumPeers::Choose(const Link& link, kafka::ApiKey key, kafka::VersionRange wanted) {
   const auto spoken = link.versions.find(static_cast<int16_t>(key));
   const kafka::VersionRange theirs = spoken == link.versions.end() ? kafka::VersionRange() : spoken->second;

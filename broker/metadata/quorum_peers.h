@@ -31,14 +31,13 @@ class QuorumPeers {
   template <typename Response, typename Request>
   env::Task<StatusOr<kafka::client::Answer<Response>>> Call(
       env::Endpoint to, Traffic traffic, Request request, kafka::VersionRange versions = Request::kVersions) {
-    StatusOr<LinkPtr> link = co_await Connect(std::move(to), traffic);
-    if (!link.ok()) co_return link.status();
-    StatusOr<int16_t> version = Choose(**link, Request::kApiKey, versions);
-    if (!version.ok()) co_return version.status();
-    auto answer = co_await (*link)->connection->template Call<Response>(std::move(request), *version);
-    if (absl::IsUnavailable(answer.status())) co_return Broken(answer.status());
-    co_return std::move(answer);
+    return kafka::client::AwaitResponse<Response>(
+        CallRaw(std::move(to), traffic, kafka::client::AnyRequest(std::move(request)), versions));
   }
+  // Does the same as Call(), but leaves the response undecoded.
+  env::Task<StatusOr<kafka::client::RawResponse>> CallRaw(env::Endpoint to, Traffic traffic,
+                                                          kafka::client::AnyRequest request,
+                                                          kafka::VersionRange versions);
   // The features that the node supports, as ApiVersions names them: how a future voter is checked.
   env::Task<StatusOr<kafka::VersionRange>> SupportedFeature(env::Endpoint of, std::string feature);
   // Whether nobody listens there any more, tried now. What was open is closed.

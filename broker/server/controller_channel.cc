@@ -30,7 +30,9 @@ namespace dohle::server {
 namespace {
 
 using kafka::client::Answer;
+using kafka::client::AnyRequest;
 using kafka::client::BrokerConnection;
+using kafka::client::RawResponse;
 
 constexpr absl::Duration kFirstPause = absl::Milliseconds(20);
 constexpr absl::Duration kLongestPause = absl::Seconds(1);
@@ -58,6 +60,13 @@ auto Ask(controller::Controller& c, const kafka::ControllerRegistrationRequest& 
 auto Ask(controller::Controller& c, const kafka::CreateTopicsRequest& r) { return c.CreateTopics(r); }
 env::Task<StatusOr<kafka::EnvelopeResponse>> Ask(controller::Controller&, const kafka::EnvelopeRequest&) {
   co_return MakeStatus(StatusCode::kAborted, "this node is the active controller");
+}
+
+// Wraps a response of the local controller, which does not borrow from received bytes.
+template <typename Response>
+StatusOr<Answer<Response>> ToAnswer(StatusOr<Response> response) {
+  if (!response.ok()) return response.status();
+  return Answer<Response>{nullptr, *std::move(response)};
 }
 
 template <typename Response>
@@ -155,49 +164,38 @@ env::Task<StatusOr<ControllerChannel::LinkPtr>> ControllerChannel::CurrentLink(
   co_return link;
 }
 
-template <typename Response, typename Request>
-env::Task<void> ControllerChannel::CallRemotely(
-    const Request& request, absl::Duration longest_silence,
-    std::shared_ptr<env::OneShot<StatusOr<Answer<Response>>>> done) {
+env::Task<void> ControllerChannel::Exchange(AnyRequest request, absl::Duration longest_silence,
+                                            std::shared_ptr<env::OneShot<StatusOr<RawResponse>>> done) {
   StatusOr<LinkPtr> link = co_await CurrentLink(longest_silence);
   if (!link.ok()) {
     done->Set(link.status());
     co_return;
   }
-  const auto served = (*link)->versions.find(static_cast<int16_t>(Request::kApiKey));
+  const auto served = (*link)->versions.find(static_cast<int16_t>(request.key()));
   const kafka::VersionRange theirs =
       served == (*link)->versions.end() ? kafka::VersionRange() : served->second;
-  const int16_t version = std::min(theirs.max, Request::kVersions.max);
-  if (version < std::max(theirs.min, Request::kVersions.min)) {
+  const int16_t version = std::min(theirs.max, request.versions().max);
+  if (version < std::max(theirs.min, request.versions().min)) {
     done->Set(MakeStatus(StatusCode::kUnimplemented, "the active controller serves no {} that we know",
-                         kafka::ApiName(Request::kApiKey)));
+                         kafka::ApiName(request.key())));
     co_return;
   }
   const std::shared_ptr<BrokerConnection> connection = (*link)->connection;
-  Request copy = request;
   env::Executor& executor = *env_.executors.front();
   env::TimerId silence = env::kNoTimer;
   if (longest_silence != absl::InfiniteDuration())
     silence = executor.RunAfter(longest_silence, [done] { done->Set(Silent()); });
   // Whoever asked may be gone by then, and this channel with it.
-  done->Set(co_await connection->Call<Response>(std::move(copy), version));
+  done->Set(co_await connection->CallRaw(std::move(request), version));
   if (silence != env::kNoTimer) executor.Cancel(silence);
 }
 
-template <typename Response, typename Request>
-env::Task<StatusOr<Answer<Response>>> ControllerChannel::CallOnce(const Request& request,
-                                                                  absl::Duration longest_silence) {
-  if (is_local()) {
-    StatusOr<Response> done = co_await Ask(*controller_, request);
-    if (!done.ok()) co_return done.status();
-    Answer<Response> answer;
-    answer.message = std::move(*done);
-    co_return answer;
-  }
-  auto done = std::make_shared<env::OneShot<StatusOr<Answer<Response>>>>();
-  env::Spawn(*env_.executors.front(), CallRemotely<Response, Request>(request, longest_silence, done));
-  std::optional<StatusOr<Answer<Response>>> answer = co_await done->WaitForever();
-  co_return std::move(*answer);
+env::Task<StatusOr<RawResponse>> ControllerChannel::CallRemotely(AnyRequest request,
+                                                                 absl::Duration longest_silence) {
+  auto done = std::make_shared<env::OneShot<StatusOr<RawResponse>>>();
+  env::Spawn(*env_.executors.front(), Exchange(std::move(request), longest_silence, done));
+  std::optional<StatusOr<RawResponse>> response = co_await done->WaitForever();
+  co_return std::move(*response);
 }
 
 template <typename Response, typename Request>
@@ -207,7 +205,14 @@ env::Task<StatusOr<Answer<Response>>> ControllerChannel::Call(const Request& req
   absl::Duration pause = kFirstPause;
   for (;;) {
     const bool was_local = is_local();
-    StatusOr<Answer<Response>> answer = co_await CallOnce<Response, Request>(request, longest_silence);
+    StatusOr<Answer<Response>> answer;
+    if (was_local) {
+      answer = ToAnswer(co_await Ask(*controller_, request));
+    } else {
+      AnyRequest copy(request);
+      answer =
+          kafka::client::DecodeResponse<Response>(co_await CallRemotely(std::move(copy), longest_silence));
+    }
     Status why = answer.status();
     if (answer.ok() && !SaysNotController(answer->message)) co_return answer;
     if (answer.ok()) why = MakeStatus(StatusCode::kUnavailable, "NOT_CONTROLLER");

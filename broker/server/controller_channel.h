@@ -85,12 +85,12 @@ class ControllerChannel : public metadata::QuorumListener {
   void DropLink();
   // Where the leader is reached; nothing if that isn't known.
   std::optional<env::Endpoint> LeaderEndpoint() const;
-  template <typename Response, typename Request>
-  env::Task<StatusOr<kafka::client::Answer<Response>>> CallOnce(const Request& request,
-                                                                absl::Duration longest_silence);
-  template <typename Response, typename Request>
-  env::Task<void> CallRemotely(const Request& request, absl::Duration longest_silence,
-                               std::shared_ptr<env::OneShot<StatusOr<kafka::client::Answer<Response>>>> done);
+  // Sends the request once to the active controller on another node. May be called on any executor.
+  env::Task<StatusOr<kafka::client::RawResponse>> CallRemotely(kafka::client::AnyRequest request,
+                                                               absl::Duration longest_silence);
+  // Does the work of CallRemotely() on the first executor, which owns the connection, and sets `done`.
+  env::Task<void> Exchange(kafka::client::AnyRequest request, absl::Duration longest_silence,
+                           std::shared_ptr<env::OneShot<StatusOr<kafka::client::RawResponse>>> done);
 
   const ControllerChannelOptions options_;
   controller::Controller* const controller_;

@@ -80,4 +80,19 @@ env::Task<bool> MayAskAgain(RequestContext& context) {
   co_return co_await channel.WaitForChange(kPause);
 }
 
+env::Task<std::optional<kafka::EncodedMessage>> ServeOnActiveController(
+    RequestContext& context, std::string_view body, bool (*accept)(RequestContext&, std::string_view body),
+    ServeFunction serve) {
+  if (!accept(context, body)) co_return std::nullopt;
+  context.tally_errors = true;  // MayAskAgain() looks for NOT_CONTROLLER among the errors.
+  for (;;) {
+    Forwarded forwarded = co_await ForwardToController(context);
+    if (!forwarded.serve_here) co_return std::move(forwarded.answer);
+    context.errors = {};
+    std::optional<kafka::EncodedMessage> response = co_await serve(context, body);
+    const bool again = co_await MayAskAgain(context);
+    if (!again) co_return response;
+  }
+}
+
 }  // namespace dohle::server

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/server/dispatcher.h"
 #include "broker/server/request_context.h"
 #include "lib/base/status.h"
 #include "lib/env/task.h"
@@ -34,6 +35,13 @@ env::Task<Forwarded> ForwardToController(RequestContext& context);
 // After a request was served here: whether its answer (RequestContext::errors) says that this node isn't the
 // active controller, and there is time left to find out who is. Waits for a moment if so.
 env::Task<bool> MayAskAgain(RequestContext& context);
+
+// Calls `serve` if this node is the active controller, and otherwise forwards the request. If no controller
+// becomes active within kForwardPatience, `serve` is called and reports the error. `accept` runs first, so
+// that a malformed request is never forwarded. Returns nothing if the connection is to be closed.
+env::Task<std::optional<kafka::EncodedMessage>> ServeOnActiveController(
+    RequestContext& context, std::string_view body, bool (*accept)(RequestContext&, std::string_view body),
+    ServeFunction serve);
 
 // The bytes of the active controller's answer, header first, to the request in `frame`, which outlives the
 // call. kAborted: this node is the active controller; kUnavailable: there is none; kInternal: it refused.

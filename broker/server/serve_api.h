@@ -62,29 +62,22 @@ env::Task<std::optional<kafka::EncodedMessage>> ServeApi(RequestContext& context
   co_return EncodeResponse(Handler::Request::kApiKey, context.api_version, context.correlation_id, response);
 }
 
-// For what belongs to the active controller: served here if it is this node, else handed on to it. If there
-// is none for longer than a client waits, the handler says so, being asked here.
+// Returns whether `body` is a valid request. If it is not, the connection is closed.
+template <typename Request>
+bool AcceptRequest(RequestContext& context, std::string_view body) {
+  Request request;
+  kafka::Reader reader(body);
+  const Status decoded = Decode(reader, context.api_version, &request);
+  if (!decoded.ok()) RefuseMalformed(context, Request::kApiKey, Message(decoded));
+  return decoded.ok();
+}
+
+// Serves an API of the active controller. See ServeOnActiveController().
 template <typename Handler>
 env::Task<std::optional<kafka::EncodedMessage>> ServeOrForward(RequestContext& context,
                                                                std::string_view body) {
-  typename Handler::Request request;
-  kafka::Reader reader(body);
-  Status decoded = Decode(reader, context.api_version, &request);
-  if (!decoded.ok()) {
-    RefuseMalformed(context, Handler::Request::kApiKey, Message(decoded));
-    co_return std::nullopt;
-  }
-  for (;;) {
-    Forwarded forwarded = co_await ForwardToController(context);
-    if (!forwarded.serve_here) co_return std::move(forwarded.answer);
-    typename Handler::Response response = co_await Handler::Handle(context, request);
-    context.errors = {};
-    TallyErrors(response, context.errors);
-    const bool again = co_await MayAskAgain(context);
-    if (again) continue;
-    co_return EncodeResponse(Handler::Request::kApiKey, context.api_version, context.correlation_id,
-                             response);
-  }
+  return ServeOnActiveController(context, body, &AcceptRequest<typename Handler::Request>,
+                                 &ServeApi<Handler>);
 }
 
 }  // namespace dohle::server

@@ -1,5 +1,6 @@
 #include "lib/base/log.h"
 
+#include <fmt/format.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
@@ -66,15 +67,16 @@ void Write(Level level, std::string_view module, std::string_view message) {
     nlohmann::json text = message;
     nlohmann::json from = module;
     constexpr auto kReplace = nlohmann::json::error_handler_t::replace;
-    logger.log(ToSpdlog(level), R"("module":{},"message":{})", from.dump(-1, ' ', false, kReplace),
-               text.dump(-1, ' ', false, kReplace));
+    const std::string fields = fmt::format(R"("module":{},"message":{})", from.dump(-1, ' ', false, kReplace),
+                                           text.dump(-1, ' ', false, kReplace));
+    logger.log(ToSpdlog(level), spdlog::string_view_t(fields));
     return;
   }
-  std::string line(message);
+  std::string line = fmt::format("[{}] {}", module, message);
   for (char& c : line) {
     if (c == '\n' || c == '\r') c = ' ';
   }
-  logger.log(ToSpdlog(level), "[{}] {}", module, line);
+  logger.log(ToSpdlog(level), spdlog::string_view_t(line));
 }
 
 }  // namespace dohle::log

@@ -177,19 +177,27 @@ struct Row {
   uint8_t listeners;
 };
 
-template <typename Handler>
-Row ServeOn(uint8_t listeners) {
-  const ServedApi api{Handler::Request::kApiKey, Handler::kVersions, Handler::kVersions, &ServeApi<Handler>};
-  return {api, api, listeners};
+// This function is not inlined, because the table would take seconds longer to compile.
+[[gnu::noinline]] Row MakeRow(kafka::ApiKey key, kafka::VersionRange versions, ServeFunction serve) {
+  const ServedApi api{key, versions, versions, serve};
+  return {api, api, kafka::FindApi(static_cast<int16_t>(key))->listeners};
 }
 
-// On the listeners on which Kafka serves it.
+// Serves the API on the same listeners as Apache Kafka.
 template <typename Handler>
 Row Serve() {
-  return ServeOn<Handler>(kafka::FindApi(static_cast<int16_t>(Handler::Request::kApiKey))->listeners);
+  return MakeRow(Handler::Request::kApiKey, Handler::kVersions, &ServeApi<Handler>);
 }
 
-// The active controller's business: other brokers hand it on.
+// Serves the API on the given listeners.
+template <typename Handler>
+Row ServeOn(uint8_t listeners) {
+  Row row = Serve<Handler>();
+  row.listeners = listeners;
+  return row;
+}
+
+// Serves an API of the active controller. Other brokers forward the request.
 template <typename Handler>
 Row ForwardOr() {
   Row row = Serve<Handler>();
@@ -198,7 +206,7 @@ Row ForwardOr() {
   return row;
 }
 
-// Brokers settle a part of it themselves, and hand on the rest.
+// Serves an API whose handler processes a part of each request locally and forwards the rest.
 template <typename Handler>
 Row ForwardPartOf() {
   Row row = Serve<Handler>();

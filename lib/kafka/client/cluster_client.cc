@@ -129,6 +129,14 @@ VersionRange ClusterClient::Intersect(VersionRange a, VersionRange b) {
   return {std::max(a.min, b.min), std::min(a.max, b.max)};
 }
 
+env::Task<StatusOr<RawResponse>> ClusterClient::CallRaw(Route route, AnyRequest request,
+                                                        VersionRange versions) {
+  StatusOr<Slot> slot =
+      co_await Reserve(std::move(route), request.key(), Intersect(versions, request.versions()));
+  if (!slot.ok()) co_return slot.status();
+  co_return co_await slot->connection->CallRaw(std::move(request), slot->version);
+}
+
 env::Task<StatusOr<ClusterClient::Slot>> ClusterClient::Reserve(Route route, ApiKey key,
                                                                 VersionRange versions) {
   StatusOr<Links> candidates = co_await Candidates(std::move(route));

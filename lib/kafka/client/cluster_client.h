@@ -81,13 +81,7 @@ class ClusterClient {
   // Close was called; kInvalidArgument: the answer is malformed.
   template <typename Response, typename Request>
   env::Task<StatusOr<Answer<Response>>> Call(Route route, Request request, VersionRange versions) {
-    const ApiKey key = Request::kApiKey;
-    StatusOr<Slot> slot = co_await Reserve(std::move(route), key, Intersect(versions, Request::kVersions));
-    if (!slot.ok()) co_return slot.status();
-    // BrokerConnection::Call would do the same, but the compiler would build one more coroutine for each API.
-    BrokerConnection& connection = *slot->connection;
-    StatusOr<std::string> received = co_await connection.Exchange(connection.Prepare(request, slot->version));
-    co_return BrokerConnection::Read<Response>(std::move(received), key, slot->version);
+    return AwaitResponse<Response>(CallRaw(std::move(route), AnyRequest(std::move(request)), versions));
   }
 
   // Asks for brokers and controller anew.
@@ -118,6 +112,7 @@ class ClusterClient {
   using Links = std::vector<std::shared_ptr<Link>>;
 
   static VersionRange Intersect(VersionRange a, VersionRange b);
+  env::Task<StatusOr<RawResponse>> CallRaw(Route route, AnyRequest request, VersionRange versions);
   env::Task<StatusOr<Slot>> Reserve(Route route, ApiKey key, VersionRange versions);
   // Those that may answer, the preferred first.
   env::Task<StatusOr<Links>> Candidates(Route route);

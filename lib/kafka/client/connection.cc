@@ -55,29 +55,31 @@ void BrokerConnection::Close() { state_->Fail(MakeStatus(StatusCode::kUnavailabl
 
 bool BrokerConnection::closed() const { return !state_->failure.ok(); }
 
-Writer BrokerConnection::BeginFrame(ApiKey key, int16_t version, size_t body_bytes, int32_t* correlation_id) {
-  *correlation_id = state_->next_correlation_id++;
+StatusOr<BrokerConnection::Frame> BrokerConnection::Prepare(const AnyRequest& request, int16_t version) {
+  Frame frame;
+  frame.correlation_id = state_->next_correlation_id++;
   RequestHeader header;
-  header.request_api_key = static_cast<int16_t>(key);
+  header.request_api_key = static_cast<int16_t>(request.key());
   header.request_api_version = version;
-  header.correlation_id = *correlation_id;
+  header.correlation_id = frame.correlation_id;
   header.client_id = state_->options.client_id;
-  const int16_t header_version = RequestHeaderVersion(key, version);
-  const size_t size = EncodedSize(header, header_version) + body_bytes;
+  const int16_t header_version = RequestHeaderVersion(request.key(), version);
+  const size_t size = EncodedSize(header, header_version) + request.Size(version);
   Writer writer(sizeof(int32_t) + size);
   writer.Int32(static_cast<int32_t>(size));
   Encode(header, header_version, writer);
-  return writer;
+  request.Write(version, writer);
+  EncodedMessage message = writer.Finish();
+  if (message.splices.empty()) {
+    frame.bytes = std::move(message.bytes);
+  } else {
+    DOHLE_ASSIGN_OR_RETURN(frame.bytes, Flatten(message));
+  }
+  return frame;
 }
 
-StatusOr<size_t> BrokerConnection::SkipHeader(std::string_view bytes, ApiKey key, int16_t version) {
-  Reader reader(bytes);
-  ResponseHeader header;
-  DOHLE_RETURN_IF_ERROR(Decode(reader, ResponseHeaderVersion(key, version), &header));
-  return reader.position();
-}
-
-env::Task<StatusOr<std::string>> BrokerConnection::Exchange(StatusOr<Frame> prepared) {
+env::Task<StatusOr<RawResponse>> BrokerConnection::CallRaw(AnyRequest request, int16_t version) {
+  StatusOr<Frame> prepared = Prepare(request, version);
   if (!prepared.ok()) co_return prepared.status();
   const std::shared_ptr<State> state = state_;
   if (!state->failure.ok()) co_return state->failure;
@@ -92,7 +94,15 @@ env::Task<StatusOr<std::string>> BrokerConnection::Exchange(StatusOr<Frame> prep
     state->Fail(late);
     co_return late;
   }
-  co_return std::move(*received);
+  if (!received->ok()) co_return received->status();
+  RawResponse response;
+  response.version = version;
+  response.bytes = std::make_unique<const std::string>(std::move(**received));
+  Reader reader(*response.bytes);
+  ResponseHeader header;
+  DOHLE_CO_RETURN_IF_ERROR(Decode(reader, ResponseHeaderVersion(request.key(), version), &header));
+  response.body = std::string_view(*response.bytes).substr(reader.position());
+  co_return response;
 }
 
 Status BrokerConnection::Send(std::string bytes) {

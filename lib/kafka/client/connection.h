@@ -19,6 +19,7 @@
 #include "absl/time/time.h"
 #include "lib/base/status.h"
 #include "lib/env/transport.h"
+#include "lib/kafka/client/any_message.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/messages/api_keys.h"
 
@@ -30,13 +31,6 @@ struct ConnectionOptions {
   // An answer that takes longer fails its request and, since it may still come, the connection.
   absl::Duration request_timeout = absl::Seconds(30);
   size_t max_response_bytes = size_t{64} << 20;
-};
-
-// A response and the bytes that it borrows from.
-template <typename Response>
-struct Answer {
-  std::unique_ptr<const std::string> bytes;
-  Response message;
 };
 
 class BrokerConnection {
@@ -52,23 +46,16 @@ class BrokerConnection {
   // have acted; kDeadlineExceeded: likewise, and now it is gone; kInvalidArgument: the answer is malformed.
   template <typename Response, typename Request>
   env::Task<StatusOr<Answer<Response>>> Call(Request request, int16_t version) {
-    StatusOr<std::string> received = co_await Exchange(Prepare(request, version));
-    co_return Read<Response>(std::move(received), Request::kApiKey, version);
+    return AwaitResponse<Response>(CallRaw(AnyRequest(std::move(request)), version));
   }
-  // Sends what is not answered: Produce with acks=0. OK says only that it is on its way.
-  template <typename Request>
-  Status Tell(const Request& request, int16_t version) {
-    DOHLE_ASSIGN_OR_RETURN(Frame frame, Prepare(request, version));
-    return Send(std::move(frame.bytes));
-  }
+  // Does the same as Call(), but leaves the response undecoded.
+  env::Task<StatusOr<RawResponse>> CallRaw(AnyRequest request, int16_t version);
 
   // Requests fail from now on.
   void Close();
   bool closed() const;
 
  private:
-  friend class ClusterClient;
-
   struct Frame {
     int32_t correlation_id = 0;
     std::string bytes;
@@ -76,34 +63,7 @@ class BrokerConnection {
   struct State;
   explicit BrokerConnection(std::shared_ptr<State> state) : state_(std::move(state)) {}
 
-  template <typename Request>
-  StatusOr<Frame> Prepare(const Request& request, int16_t version) {
-    Frame frame;
-    Writer writer =
-        BeginFrame(Request::kApiKey, version, EncodedSize(request, version), &frame.correlation_id);
-    Encode(request, version, writer);
-    EncodedMessage message = writer.Finish();
-    if (message.splices.empty()) {
-      frame.bytes = std::move(message.bytes);
-    } else {
-      DOHLE_ASSIGN_OR_RETURN(frame.bytes, Flatten(message));
-    }
-    return frame;
-  }
-  Writer BeginFrame(ApiKey key, int16_t version, size_t body_bytes, int32_t* correlation_id);
-  // Where the body begins.
-  static StatusOr<size_t> SkipHeader(std::string_view bytes, ApiKey key, int16_t version);
-  template <typename Response>
-  static StatusOr<Answer<Response>> Read(StatusOr<std::string> received, ApiKey key, int16_t version) {
-    if (!received.ok()) return received.status();
-    Answer<Response> answer;
-    answer.bytes = std::make_unique<const std::string>(std::move(*received));
-    DOHLE_ASSIGN_OR_RETURN(const size_t body, SkipHeader(*answer.bytes, key, version));
-    const std::string_view bytes = std::string_view(*answer.bytes).substr(body);
-    DOHLE_RETURN_IF_ERROR(DecodeWhole(bytes, version, &answer.message));
-    return answer;
-  }
-  env::Task<StatusOr<std::string>> Exchange(StatusOr<Frame> prepared);
+  StatusOr<Frame> Prepare(const AnyRequest& request, int16_t version);
   Status Send(std::string bytes);
   static env::Task<void> WriteRequests(std::shared_ptr<State> state);
   // The next one. `arrived`: what has been read of those behind it.

@@ -244,7 +244,7 @@ class SourceEmitter {
              std::to_string(MinElementSize(message_, field)) + ", sizeof(" + array +
              "::value_type)); length >= 0) {");
     out_.Add("auto& array = " + value + (field.can_be_null() ? ".emplace();" : ";"));
-    out_.Add("array.resize(static_cast<size_t>(length));");
+    out_.Add("Refill(array, length);");
     out_.Add("for (auto& element : array) {");
     if (field.base == Base::kStruct) {
       out_.Add("ReadFields(" + reader + ", element, version);");
@@ -311,7 +311,7 @@ class SourceEmitter {
     out_.Add("absl::Status Decode(Reader& reader, int16_t version, " + name + "* out) {");
     out_.Add("if (!" + name + "::kVersions.contains(version)) return UnsupportedVersion(" + name +
              "::kName, version);");
-    out_.Add("*out = " + name + "();");
+    out_.Add("Reset(out);");
     out_.Add("ReadFields(reader, *out, version);");
     out_.Add("return reader.status();");
     out_.Add("}");
