@@ -67,7 +67,7 @@ clean:  ## Removes the build directories, but no data
 test: unit  ## Runs the unit tests, the simulations and the main scenarios with real brokers and clients
 	@DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-1} tests/run --no-build -- -m quick -n $(SCENARIO_JOBS) -q
 
-test-all: unit-all conformance local interop chaos e2e install-tests sanitizers fuzz  ## Runs every suite; needs root
+test-all: unit-all sim conformance local interop chaos e2e install-tests sanitizers fuzz  ## Runs every suite; needs root
 
 unit: build  ## Runs the unit tests and the simulations with a few fixed seeds
 	@$(CTEST) --test-dir build --label-exclude long
@@ -97,7 +97,7 @@ install-tests:  ## Tests the packages, the images and the README's commands in m
 sanitizers: deps-build deps-test deps-check  ## Runs the C++ tests under the address, undefined behaviour and thread sanitizers
 	@cmake --preset fuzz -Wno-dev --log-level=WARNING
 	@$(NINJA) -C build-fuzz
-	@$(CTEST) --test-dir build-fuzz --label-regex 'unit|sim' --label-exclude long
+	@DOHLE_TEST_SCALE=full $(CTEST) --test-dir build-fuzz --label-regex 'unit|sim'
 	@tests/run --preset tsan lib/base lib/env/...
 
 fuzz: deps-build deps-test deps-check  ## Fuzzes every decoder for SECONDS_EACH seconds
@@ -105,7 +105,7 @@ fuzz: deps-build deps-test deps-check  ## Fuzzes every decoder for SECONDS_EACH 
 
 sim: build  ## Runs the simulations with new seeds: the broker's for SIM_SECONDS, the others with SEEDS seeds
 	@DOHLE_SIM_FIRST=$${DOHLE_SIM_FIRST:-$$(date +%s)} DOHLE_SIM_SECONDS=$(SIM_SECONDS) DOHLE_SIM_SEEDS=$(SEEDS) \
-	  ctest --test-dir build --output-on-failure -L sim --no-tests=error
+	  DOHLE_TEST_SCALE=full ctest --test-dir build --output-on-failure -L sim --no-tests=error
 
 bench: deps-test-all configure programs  ## Measures Dohle beside Apache Kafka and a bare loop (ARGS=--quick)
 	@$(NINJA) -C build dohle-load dohle-image-load dohle-balance-bench

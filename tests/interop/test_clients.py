@@ -2,6 +2,7 @@
 
 import pytest
 
+from harness import packages
 from harness.process import run as run_process
 from harness.scenario import check, equal, eventually
 from interop import drivers
@@ -23,9 +24,18 @@ def work(broker, client):
         yield work
 
 
+def _await_leaders(work, topic):
+    """Waits until all partitions of a new topic can be read.
+
+    Until its leader has opened a partition, a producer could have its first batch rejected and its second one appended."""
+    argv = [packages.command("kcat", "kcat"), "-b", work.environment["BOOTSTRAP"], "-C", "-t", topic, "-o", "beginning", "-e", "-q"]
+    eventually(lambda: run_process(argv), f"all partitions of {topic} can be read")
+
+
 @_for_each(ALONE, quick=[drivers.KCAT, drivers.CONFLUENT])
 def test_produce_consume_resume(work):
     topic, group = work.topic(3), work.name("group")
+    _await_leaders(work, topic)
     sent, end = [], 0
     for codec in work.client.codecs:
         placed = work.produce(topic, codec, end, end + 200)

@@ -48,6 +48,7 @@ class ScenarioRunner:
     def __init__(self, broker, version, names):
         self._broker = broker
         self._child = Child([*jvm.command("Interop", version), broker.bootstrap, version, *names], broker.directory / "scenarios.log")
+        self._names = set(names)  # These scenarios have not passed yet.
         self._results = {}
 
     def check_passes(self, name):
@@ -64,6 +65,10 @@ class ScenarioRunner:
         self._check_broker()
         verdict, message = self._results[name]
         check(verdict == "ok", message)
+        self._names.discard(name)
+        if not self._names:
+            code = self._child.finish(240)
+            check(code == 0, f"the JVM exited with code {code} after its last scenario\n{self._child.log_tail()}")
 
     def _check_broker(self):
         """Fails the current test if the broker has crashed, and restarts the broker for the remaining tests."""

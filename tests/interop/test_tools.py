@@ -9,6 +9,7 @@ import pytest
 from harness.process import PATIENCE
 from harness.scenario import check, contains, equal
 from harness.unserved import NOT_ANNOUNCED
+from interop import test_files as file_checks
 from interop.tools import (API_VERSIONS, CLUSTER, CONFIG, CONSUMER_PERFORMANCE, DELETE_RECORDS, FEATURES, GROUP, GROUPS, LEADERS,
                            LOG_DIRS, PRODUCER_PERFORMANCE, QUORUM, REASSIGN, TOPIC, TRANSACTIONS, VERIFIABLE_CONSUMER,
                            VERIFIABLE_PRODUCER, Tools, rows)
@@ -204,3 +205,13 @@ def test_reassignment(tools):
 
 def test_transactions(tools):
     tools.ask(TRANSACTIONS, "list")
+
+
+def test_files_after_all_tools(tools):
+    """The shared files are still valid after the tests above have changed and deleted topics, groups and settings.
+
+    This test must be the last one of the module, because it stops the broker."""
+    files = file_checks.Files(tools.broker, tools)
+    file_checks.test_consumer_offsets(files)
+    file_checks.test_metadata(files)
+    file_checks.test_small_files(files)

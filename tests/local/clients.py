@@ -1,5 +1,7 @@
 """Real clients that several scenarios use."""
 
+import collections
+import contextlib
 import json
 import types
 
@@ -11,6 +13,8 @@ from harness.scenario import equal, eventually
 from local.world import LONG, ROOT, SOON
 
 CLIENTS = ROOT / "tests/interop/clients/python"
+
+_Broker = collections.namedtuple("_Broker", "node_id host port")
 
 
 def start_stream(world, name, topic_name, partitions, **how):
@@ -84,3 +88,17 @@ def cluster_state(world):
     """Returns a ClusterState that sends its requests to the bootstrap address."""
     node = BootstrapNode(world)
     return ClusterState(types.SimpleNamespace(brokers=lambda: [node]))
+
+
+def await_topic_on_all_brokers(world, name, partitions):
+    """Waits until every broker knows that many partitions of the topic.
+
+    A broker can learn of a change later than the operator. If a consumer with default settings asks such a broker, it
+    may not ask again for five minutes."""
+    def known():
+        with contextlib.closing(cluster_state(world)) as state:
+            brokers = [_Broker(b["nodeId"], b["host"], b["port"]) for b in state.metadata([name])["brokers"]]
+            for broker in brokers:
+                equal(partitions, len(state.partitions(name, broker)), f"the partitions of {name} on broker {broker.node_id}")
+        return brokers
+    eventually(known, f"every broker knows {partitions} partitions of {name}", SOON)

@@ -9,10 +9,11 @@ import pytest
 from harness import packages
 from harness.process import Child
 from harness.scenario import check, contains, equal, eventually
-from local.world import LONG, ROOT, topic
+from local.world import ROOT, topic
 
 TOPIC = "org.apache.kafka.tools.TopicCommand"
 CONFIG = "kafka.admin.ConfigCommand"
+REPAIRED_WITHIN_S = 45  # The operator must compare all topics with their resources every 30 s.
 
 
 @pytest.fixture(scope="module")
@@ -73,12 +74,12 @@ def test_topic_drift(world, tools):
     tools.ask(CONFIG, "--alter", "--entity-type", "topics", "--entity-name", "altered", "--add-config", "retention.ms=1000000,segment.bytes=2000000")
     tools.ask(TOPIC, "--alter", "--topic", "grown", "--partitions", 5)
     tools.ask(TOPIC, "--delete", "--topic", "removed")
-    eventually(lambda: tools.config("altered") == {"retention.ms": "3600000"}, "the configuration is repaired", LONG, interval_s=1)
+    eventually(lambda: tools.config("altered") == {"retention.ms": "3600000"}, "the configuration is repaired", REPAIRED_WITHIN_S, interval_s=1)
     contains(world.event("altered", "ConfigDriftMended"), "retention.ms", "the event")
     old = before["removed"]["status"]["topicId"]
-    world.until("Topic", "removed", lambda t: t["status"].get("topicId") not in (None, "", old), "a new topic", LONG)
+    world.until("Topic", "removed", lambda t: t["status"].get("topicId") not in (None, "", old), "a new topic", REPAIRED_WITHIN_S)
     equal(2, world.partitions("removed"), "partitions of the topic that is made again")
     world.event("removed", "TopicRecreated")
     # Kafka can't take partitions away: it stays, and is told.
-    told = world.until("Topic", "grown", lambda t: t["status"].get("partitions") == 5, "5 partitions in the status", LONG)
+    told = world.until("Topic", "grown", lambda t: t["status"].get("partitions") == 5, "5 partitions in the status", REPAIRED_WITHIN_S)
     equal("MorePartitionsThanAsked", told["status"]["conditions"][0]["reason"], "the condition's reason")

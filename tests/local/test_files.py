@@ -1,6 +1,7 @@
 """The first steps of a user: the quickstart sample, mistakes in manifests, and the operator's commands."""
 
 import json
+import re
 
 import pytest
 
@@ -21,7 +22,9 @@ def test_quickstart(world):
     """The shipped sample, with other ports, starts a cluster that a real client produces to and consumes from."""
     external = free_port()
     text = (ROOT / "manifests/samples/quickstart.yaml").read_text()
-    world.write("quickstart.yaml", text.replace("9092", str(world.port)).replace("9094", str(external)))
+    # Both ports are replaced in one pass, because the first new port can contain the digits 9094.
+    ports = {"9092": world.port, "9094": external}
+    world.write("quickstart.yaml", re.sub("|".join(ports), lambda match: str(ports[match[0]]), text))
     world.start()
     line = world.said(r"cluster quickstart is Ready, clients connect to ")
     contains(line, f"localhost:{world.port}", "where clients connect")
@@ -105,4 +108,5 @@ def test_second_operator_is_refused(world):
 def test_stopped_operator(world):
     world.stop()
     contains(world.command("get", "topics", ok=False), "no operator runs", "get without an operator")
-    eventually(lambda: world.broker_pid("quickstart") is None, "the broker has stopped with its operator")
+    # The operator waits for its brokers before it exits, so this limit does not depend on the load of the machine.
+    eventually(lambda: world.broker_pid("quickstart") is None, "the broker has stopped with its operator", 1)

@@ -13,6 +13,7 @@ import pytest
 
 from harness.numbered_producer import NumberedProducer
 from harness.scenario import check, equal, eventually
+from local.clients import await_topic_on_all_brokers
 from local.consumed_topic import ConsumedTopic
 from local.world import LONG
 
@@ -79,6 +80,7 @@ def test_growth_autoscaled(world):
     with contextlib.closing(ConsumedTopic(world, "scaled")) as scaled:
         scaled.apply(partitions=2, replicas=3, autoscaling={"maxPartitions": 6, "targetBytesPerSecondPerPartition": "10k", "keyOrder": "Relaxed"})
         scaled.await_partitions(2)
+        await_topic_on_all_brokers(world, "scaled", 2)
         created = world.get("Topic", "scaled")["metadata"]["creationTimestamp"]
         scaled.start("scaled")
         scaled.await_positions("scaled", 2)
@@ -96,7 +98,7 @@ def test_growth_autoscaled(world):
             sent = load.end()
         check(status["wanted"] >= 6 and status["reason"] and status["message"], f"status.autoscaling is {status}")
         check(created <= status["lastScaleTime"] and created <= status["since"], f"status.autoscaling has times before {created}: {status}")
-        world.await_partitions("scaled", 6)
+        await_topic_on_all_brokers(world, "scaled", 6)
         print(f"growth_autoscaled: the group had read {len(scaled.read_by('scaled'))} of {sent} records when the load ended", flush=True)
         scaled.start("scaled")
         scaled.await_all_read("scaled", {str(number) for number in range(sent)})

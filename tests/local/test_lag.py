@@ -5,6 +5,7 @@ DOHLE_LAG_ROUNDS sets how often each disturbance happens, which is once by defau
 
 import bisect
 import os
+import pathlib
 import pty
 import re
 import signal
@@ -344,6 +345,14 @@ def _check_foreign_cluster(world, cluster, ledger):
     world.stop()
 
 
+def _all_threads_stopped(pid):
+    """Returns whether SIGSTOP has taken effect. On a busy machine, threads keep running for a while after it is sent."""
+    try:
+        return all(") T " in stat.read_text() for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat"))
+    except OSError:
+        return False  # A thread has exited since the directory was listed.
+
+
 @pytest.mark.quick
 def test_lag_without_operator(world, rng):
     """Three brokers that no operator runs publish complete lag, also while a broker hangs or is down."""
@@ -364,8 +373,11 @@ def test_lag_without_operator(world, rng):
             _check_foreign_cluster(world, cluster, ledger)
 
             coordinator = next(node for node, page in pages.items() if by_labels(scrape(page), "kafka_consumergroup_members", "consumergroup"))
-            hung = next(node for node in pages if node is not coordinator)
+            # The lag becomes stale only if the hung broker leads a partition, and leaders can move on a busy machine.
+            leaders = {partition.leader for partition in cluster.state.partitions("plain", coordinator).values()}
+            hung = next(node for node in pages if node is not coordinator and node.node_id in leaders)
             hung.pause()
+            eventually(lambda: _all_threads_stopped(hung.pid), "the broker has stopped running", interval_s=0.01)
             samples = scrape(pages[coordinator])
             sums = by_labels(samples, "kafka_consumergroup_lag_sum", "consumergroup", "topic")
             equal({key: ledger.sums()[key][0] for key in sums}, sums, "the lag while a leader hangs")

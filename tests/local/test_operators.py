@@ -9,6 +9,9 @@ from local.world import topic
 
 pytestmark = pytest.mark.story
 
+# The short timeouts below are assertions. The operator must wait for its brokers before it exits, and a second Ctrl-C
+# must end it well before the grace period is over.
+
 
 @pytest.fixture(scope="module")
 def world(module_world):
@@ -21,7 +24,7 @@ def test_operator_stopped_and_started(world):
     cluster = world.ready("Cluster", "main")["status"]["clusterId"]
     old = world.broker_pid()
     world.stop()
-    eventually(lambda: world.broker_pid() is None, "no broker is left")
+    eventually(lambda: world.broker_pid() is None, "no broker is left", 1)
     log = (world.state / "logs/default_main-broker-0_broker.log").read_text()
     contains(log.lower(), "stopped", "the broker's last words")
     world.start_again()
@@ -64,7 +67,7 @@ def test_operator_interrupted(world):
     world.operator.process.send_signal(signal.SIGINT)
     equal(0, world.operator.finish(), "exit code")
     world.operator = None
-    eventually(lambda: world.broker_pid() is None, "no broker is left")
+    eventually(lambda: world.broker_pid() is None, "no broker is left", 1)
 
 
 def test_operator_interrupted_twice(world):
@@ -79,7 +82,7 @@ def test_operator_interrupted_twice(world):
         if process.poll() is None:
             process.send_signal(signal.SIGINT)
         return process.poll() is not None
-    eventually(ended, "the operator ends", interval_s=0.5)
+    eventually(ended, "the operator ends", 10, interval_s=0.5)
     equal(-signal.SIGINT, process.returncode, "how it ended")
     world.operator = None
-    eventually(lambda: world.broker_pid() is None, "no broker is left")
+    eventually(lambda: world.broker_pid() is None, "no broker is left", 5)

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from harness.scenario import check, equal, eventually
-from local.clients import finish_stream, start_stream
+from local.clients import await_topic_on_all_brokers, finish_stream, start_stream
 from local.operations import await_scaled, replicas_of, scale
 from local.world import LONG, condition, topic
 
@@ -21,6 +21,7 @@ def world(module_world):
 @pytest.mark.quick
 def test_scaling_one_to_three(world):
     """A Cluster grows from one broker to three under load. Ready implies that the quorum has grown as well."""
+    await_topic_on_all_brokers(world, "early", 2)
     stream = start_stream(world, "growing", "early", 2)
     scale(world, 3)
     await_scaled(world, [0, 1, 2])
@@ -33,6 +34,7 @@ def test_scaling_replicas_change(world):
     scale(world, 3, balance={"throttle": "20M"})
     world.write("copied.yaml", topic("copied", partitions=4, replicas=1))
     world.ready("Topic", "copied", LONG)
+    await_topic_on_all_brokers(world, "copied", 4)
     stream = start_stream(world, "copying", "copied", 4)
     for replicas in (3, 2):
         world.write("copied.yaml", topic("copied", partitions=4, replicas=replicas))
@@ -43,7 +45,8 @@ def test_scaling_replicas_change(world):
     check("3 brokers" in world.not_ready("copied", "TooFewBrokers", LONG), "the condition does not name the number of brokers")
     world.write("copied.yaml", topic("copied", partitions=4, replicas=2))
     world.ready("Topic", "copied", LONG)
-    eventually(lambda: not _throttles(world), "the throttle goes soon after the last copy")
+    # This limit must stay below 30 s, because the periodic reconciliation would also remove the throttle by then.
+    eventually(lambda: not _throttles(world), "the throttle goes soon after the last copy", 15)
     scale(world, 3)
     finish_stream(world, stream, "copied", 4)
 
@@ -53,6 +56,7 @@ def test_scaling_three_to_five_to_three(world):
     """Two brokers are added and removed again. Their replicas move away first, and clients see no error."""
     world.write("moved.yaml", topic("moved", partitions=6, replicas=3))
     world.ready("Topic", "moved", LONG)
+    await_topic_on_all_brokers(world, "moved", 6)
     stream = start_stream(world, "moving", "moved", 6)
     eventually(lambda: not _throttles(world), "no throttle is left from before", LONG)
     since = len(world.operator.lines)

@@ -12,6 +12,7 @@ import shlex
 import pytest
 
 SEED_VARIABLE = "DOHLE_FIRST_SEED"
+_SCENARIO_OPTIONS = ("--broker", "--cluster-", "--chaos-seconds", "--lab-nodes")
 _FAILED_STEPS = pytest.StashKey[dict]()
 
 
@@ -93,10 +94,20 @@ def pytest_runtest_makereport(item):
     return report
 
 
+def _scenario_options(arguments):
+    """Returns the options, with their values, that change what a scenario does."""
+    words = iter(arguments)
+    return [word if "=" in word else f"{word}={next(words)}" for word in words if word.startswith(_SCENARIO_OPTIONS)]
+
+
 def pytest_terminal_summary(terminalreporter):
+    if terminalreporter.verbosity < 0:
+        terminalreporter.line(pytest_report_header())  # With -q, pytest omits the header that shows the seed.
     reports = terminalreporter.stats.get("failed", []) + terminalreporter.stats.get("error", [])
     if not reports:
         return
     terminalreporter.section("to repeat the failed tests")
+    options = _scenario_options(terminalreporter.config.invocation_params.args)
     for test_id in dict.fromkeys(report.nodeid for report in reports):
-        terminalreporter.line(f"{SEED_VARIABLE}={os.environ[SEED_VARIABLE]} tests/run {shlex.quote(test_id)}")
+        command = ["tests/run", test_id, *(["--", *options] if options else [])]
+        terminalreporter.line(f"{SEED_VARIABLE}={os.environ[SEED_VARIABLE]} {shlex.join(command)}")
