@@ -1,11 +1,11 @@
 add_subdirectory(storage)
 add_subdirectory(raft)
+add_subdirectory(coordinator)
+
+set(DOHLE_PROFILE broker)
 add_subdirectory(metadata)
 add_subdirectory(controller)
-add_subdirectory(coordinator)
 add_subdirectory(replica)
-
-set(DOHLE_PROFILE server)
 add_subdirectory(server)
 
 configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/broker/version.h @ONLY)

@@ -38,6 +38,10 @@ endif()
 find_program(DOHLE_MOLD mold)
 if(DOHLE_MOLD)
   add_link_options(-fuse-ld=mold)
+  # The linker keeps the first copy of a template instantiation. The libraries come first, so that the unoptimised copies
+  # in a test's own objects do not slow down the code under test. Unlike GNU ld, mold accepts inputs in any order.
+  string(REGEX REPLACE "<OBJECTS>(.*)<LINK_LIBRARIES>" "\\1<LINK_LIBRARIES> <OBJECTS>" CMAKE_CXX_LINK_EXECUTABLE
+    "${CMAKE_CXX_LINK_EXECUTABLE}")
 endif()
 
 # Every compilation goes through compile.py, which handles batches and calls ccache if it is installed.

@@ -7,14 +7,17 @@ option(DOHLE_PRECOMPILE "Use precompiled headers" ON)
 # setting DOHLE_PROFILE, and its tests use the profile of the same name with the suffix _test.
 set(DOHLE_PROFILE common)
 
-# dohle_profile(name HEADERS name ... [OPTIMIZE option] [DEPS target ...] [AFTER target])
+# dohle_profile(name HEADERS name ... [OPTIMIZE option] [NO_EXCEPTIONS] [DEPS target ...] [AFTER target])
 # HEADERS names files in cmake/precompiled. OPTIMIZE replaces the build type's optimisation level, except in debug
 # builds. AFTER names a target that generates headers.
 function(dohle_profile name)
-  cmake_parse_arguments(ARG "" "OPTIMIZE;AFTER" "HEADERS;DEPS" ${ARGN})
+  cmake_parse_arguments(ARG "NO_EXCEPTIONS" "OPTIMIZE;AFTER" "HEADERS;DEPS" ${ARGN})
   add_library(${name}_profile INTERFACE)
   target_link_libraries(${name}_profile INTERFACE dohle_options)
   target_compile_options(${name}_profile INTERFACE $<$<NOT:$<CONFIG:Debug>>:${ARG_OPTIMIZE}>)
+  if(ARG_NO_EXCEPTIONS)
+    target_compile_options(${name}_profile INTERFACE -fno-exceptions)
+  endif()
   if(NOT DOHLE_PRECOMPILE OR NOT ARG_HEADERS)
     return()
   endif()
@@ -33,15 +36,19 @@ endfunction()
 
 # The broker is optimised for speed. Code that mostly waits for the network, such as the operator, is optimised for
 # size, which compiles faster. Optimising a test would take longer than running it.
-dohle_profile(common HEADERS common)
-dohle_profile(compact HEADERS common OPTIMIZE -Oz)
-dohle_profile(server HEADERS common server AFTER kafka_protocol)
-dohle_profile(operator HEADERS common operator OPTIMIZE -Oz)
+#
+# Only the operator's libraries and the test frameworks throw exceptions. Other code is compiled without them.
+dohle_profile(common HEADERS common NO_EXCEPTIONS)
+dohle_profile(broker HEADERS common broker NO_EXCEPTIONS AFTER kafka_protocol)
+dohle_profile(compact HEADERS common client OPTIMIZE -Oz NO_EXCEPTIONS AFTER kafka_protocol)
+dohle_profile(operator HEADERS common client operator OPTIMIZE -Oz AFTER kafka_protocol)
+dohle_profile(plain OPTIMIZE -Oz)
 dohle_profile(tool OPTIMIZE -O0)
 if(DOHLE_TESTS)
   dohle_profile(common_test HEADERS common test OPTIMIZE -O0 DEPS GTest::gmock)
-  dohle_profile(server_test HEADERS common server test OPTIMIZE -O0 DEPS GTest::gmock AFTER kafka_protocol)
-  dohle_profile(operator_test HEADERS common operator test OPTIMIZE -O0 DEPS GTest::gmock)
+  dohle_profile(broker_test HEADERS common broker test OPTIMIZE -O0 DEPS GTest::gmock AFTER kafka_protocol)
+  dohle_profile(operator_test HEADERS common client operator test operator_fixtures OPTIMIZE -O0 DEPS GTest::gmock
+    AFTER kafka_protocol)
 endif()
 
 # dohle_write_includes(file source ...) writes a file that includes the sources. CMake's own unity files contain
@@ -52,8 +59,8 @@ function(dohle_write_includes file)
   file(CONFIGURE OUTPUT ${file} CONTENT "${text}" @ONLY)
 endfunction()
 
-# Adds the sources to the target in batches (see compile.py), and applies the profile. Sources with absolute paths are
-# generated, and are added as they are.
+# Adds the sources to the target in batches (see compile.py), and applies the profile. A source with an absolute path is
+# compiled alone, which suits generated and very large sources.
 function(dohle_add_sources target profile)
   set(batches 0)
   set(batch_bytes 0)

@@ -190,6 +190,8 @@ def main(top, ccache, *arguments):
     # ccache needs the sloppiness for precompiled headers. In depend mode it does not run the preprocessor separately.
     os.environ.update(CCACHE_SLOPPINESS="pch_defines,time_macros", CCACHE_BASEDIR=top, CCACHE_DEPEND="1",
                       CCACHE_PCH_EXTSUM="1")
+    # Huge pages and fewer requests for memory make the compiler almost a tenth faster in a virtual machine.
+    os.environ.setdefault("GLIBC_TUNABLES", f"glibc.malloc.hugetlb=1:glibc.malloc.top_pad={64 << 20}")
     return Command(top, ccache, list(arguments)).run()
 
 

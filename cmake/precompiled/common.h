@@ -36,8 +36,17 @@
 #include "lib/base/ids.h"
 #include "lib/base/log.h"
 #include "lib/base/status.h"
+#include "lib/base/string_map.h"
+#include "lib/env/env.h"
+#include "lib/env/lane.h"
 #include "lib/env/one_shot.h"
+#include "lib/env/sleep.h"
+#include "lib/env/stop_signal.h"
 #include "lib/env/task.h"
+#include "lib/kafka/codec.h"
+#include "lib/kafka/error_code.h"
+#include "lib/kafka/message.h"
+#include "lib/kafka/record_batch.h"
 
 // Nothing calls the functions below. They make Clang instantiate common templates once, in the precompiled
 // header, instead of in every source. The linker never sees them.
@@ -83,11 +92,20 @@ void UseContainersOf(T& value) {
   Use(map[value], map.emplace(value, value), map.find(value), map.contains(value), map.erase(value));
 }
 
+template <typename Key>
+void UseHashTablesOf(const Key& key) {
+  absl::flat_hash_set<Key> set;
+  absl::flat_hash_map<Key, size_t> map;
+  Use(set.insert(key), set.contains(key), set.erase(key), map[key], map.find(key) == map.end());
+}
+
 inline void UseCommonTemplates(std::string text, std::string_view view, int32_t number, int64_t offset) {
   UseContainersOf(text);
   UseContainersOf(view);
   UseContainersOf(number);
   UseContainersOf(offset);
+  UseHashTablesOf(text);
+  UseHashTablesOf(view);
   text = view;
   text += view;
   text += "a";
@@ -98,8 +116,21 @@ inline void UseCommonTemplates(std::string text, std::string_view view, int32_t 
   Use(std::function<void()>([] {}), absl::AnyInvocable<void()>([] {}));
 }
 
-inline env::Task<absl::Status> UseTasks(env::Task<absl::Status> status, env::Task<void> nothing) {
+inline void UseIdentifiers(NodeId node, Offset offset, TopicPartition partition, Uuid uuid) {
+  UseContainersOf(node);
+  UseContainersOf(offset);
+  UseContainersOf(partition);
+  UseContainersOf(uuid);
+  UseHashTablesOf(partition);
+}
+
+inline env::Task<absl::Status> UseTasks(env::Task<absl::Status> status, env::Task<void> nothing,
+                                        env::Task<bool> flag, env::BlockingPool& pool) {
   co_await nothing;
+  const auto signal = std::make_shared<env::OneShot<bool>>();
+  signal->Set(co_await flag);
+  co_await signal->WaitForever();
+  Use(co_await env::RunBlocking<absl::Status>(pool, nullptr));
   co_return co_await status;
 }
 

@@ -8,10 +8,16 @@
 #include "operator/api/topic.h"
 #include "operator/k8s/client.h"
 #include "operator/k8s/object.h"
+#include "operator/reconcile/kafka/features.h"
+#include "operator/reconcile/kafka/kafka_action.h"
+#include "operator/reconcile/kafka/topology.h"
+#include "operator/resources/desired_object.h"
+#include "operator/resources/names.h"
+#include "operator/resources/quorum.h"
 
 namespace dohle::precompiled {
 
-// Nothing calls this function. See common.h for its purpose.
+// Nothing calls these functions. See common.h for their purpose.
 inline void UseJsonTemplates(const std::string& text, std::string_view view, int32_t number, int64_t size) {
   k8s::Json json = {{"a", text}, {"b", number}, {"c", size}, {"d", true}, {"e", 1.0}, {"f", view}};
   const k8s::Json& constant = json;
@@ -28,6 +34,16 @@ inline void UseJsonTemplates(const std::string& text, std::string_view view, int
   for (const auto& element : constant) Use(element);
   for (auto& [key, value] : json.items()) Use(key, value);
   for (const auto& [key, value] : constant.items()) Use(key, value);
+}
+
+inline void UseResources(api::ClusterSpec& cluster_spec, api::ClusterStatus& cluster_status,
+                         api::TopicSpec& topic_spec, api::TopicStatus& topic_status,
+                         k8s::ObjectMeta& metadata) {
+  UseValue(cluster_spec);
+  UseValue(cluster_status);
+  UseValue(topic_spec);
+  UseValue(topic_status);
+  UseValue(metadata);
 }
 
 }  // namespace dohle::precompiled

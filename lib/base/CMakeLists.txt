@@ -1,7 +1,12 @@
+# spdlog and the JSON library throw exceptions, so their adapter has a profile that allows them.
+dohle_library(base_log PROFILE plain
+  SRCS log.cc
+  DEPS fmt::fmt spdlog::spdlog)
+
 dohle_library(base
-  SRCS aligned_text.cc check.cc crc32c.cc log.cc metrics.cc metrics_cells.cc metrics_exposition.cc text_list.cc uuid.cc
+  SRCS aligned_text.cc check.cc crc32c.cc metrics.cc metrics_cells.cc metrics_exposition.cc text_list.cc uuid.cc
   DEPS absl::status absl::statusor absl::strings absl::flat_hash_map absl::flat_hash_set absl::any_invocable
-       absl::time fmt::fmt spdlog::spdlog PkgConfig::ISAL)
+       absl::time base_log PkgConfig::ISAL)
 
 dohle_test(base_test
   SRCS aligned_text_test.cc crc32c_test.cc metrics_test.cc strong_int_test.cc text_list_test.cc uuid_test.cc

@@ -1,3 +1,5 @@
+set(DOHLE_PROFILE broker)
+
 dohle_library(sim_workload
   SRCS admin.cc checkers.cc client.cc cluster.cc consumer.cc control.cc faults.cc producer.cc quorum.cc reassigner.cc replicas.cc scenario.cc
     strays.cc voters.cc

@@ -1,4 +1,4 @@
-dohle_library(broker_config
+dohle_library(broker_config PROFILE compact
   SRCS broker_config.cc broker_config_read.cc config_alter.cc config_def.cc config_value.cc config_view.cc effective_values.cc
        listener_config.cc properties.cc topic_config.cc
   DEPS base env)

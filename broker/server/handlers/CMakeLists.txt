@@ -1,8 +1,8 @@
-# One file an API; all.cc lists them.
+# Each API has its own file, and all.cc lists them. all.cc takes as long to compile as a whole batch.
 file(GLOB handler_sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc)
-list(FILTER handler_sources EXCLUDE REGEX "_test\\.cc$")
+list(FILTER handler_sources EXCLUDE REGEX "^all\\.cc$|_test\\.cc$")
 dohle_library(broker_handlers
-  SRCS ${handler_sources}
+  SRCS ${handler_sources} ${CMAKE_CURRENT_SOURCE_DIR}/all.cc
   DEPS broker_services broker_connections)
 
 dohle_test(broker_handlers_test

@@ -12,6 +12,7 @@
 
 #include "broker/server/metrics/catalogue.h"
 #include "broker/server/metrics/server_metrics.h"
+#include "broker/server/metrics/test_counting.h"
 #include "lib/base/test_sanitized.h"
 #include "lib/env/posix/posix_env.h"
 #include "tests/support/processor_time.h"
@@ -191,7 +192,7 @@ TEST_F(MetricsScraperTest, CountingAndScrapingAreFast) {
   double counting_ns = 1e9;
   for (int round = 0; round < kRounds; ++round) {
     const double start_s = ProcessorSeconds();
-    for (int i = 0; i < kTimes; ++i) counter.Increment();
+    IncrementRepeatedly(counter, kTimes);
     counting_ns = std::min(counting_ns, (ProcessorSeconds() - start_s) * 1e9 / kTimes);
   }
   EXPECT_EQ(counter.Value(), static_cast<uint64_t>(kRounds) * kTimes);
@@ -200,12 +201,7 @@ TEST_F(MetricsScraperTest, CountingAndScrapingAreFast) {
   const double scraping_ms = (ProcessorSeconds() - start_s) * 1e3;
   std::cout << counting_ns << " ns an increment; 10,000 partitions in " << scraping_ms << " ms, "
             << text.size() << " bytes\n";
-#if defined(__OPTIMIZE__)
   EXPECT_LT(counting_ns, 50);
-#else
-  // Increment() is inline, so it takes about eight times as long when this file is not optimised.
-  EXPECT_LT(counting_ns, 400);
-#endif
   EXPECT_LT(scraping_ms, 5000);
 }
 
