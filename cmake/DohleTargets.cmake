@@ -60,7 +60,7 @@ function(dohle_write_includes file)
 endfunction()
 
 # Adds the sources to the target in batches (see compile.py), and applies the profile. A source with an absolute path is
-# compiled alone, which suits generated and very large sources.
+# compiled alone.
 function(dohle_add_sources target profile)
   set(batches 0)
   set(batch_bytes 0)
@@ -93,14 +93,16 @@ function(dohle_add_sources target profile)
   endif()
 endfunction()
 
-# dohle_library(name SRCS file ... DEPS target ... [PROFILE name])
-# Defines a static library. It is built only if a program or a test needs it.
+# dohle_library(name SRCS file ... [LARGE_SRCS file ...] DEPS target ... [PROFILE name])
+# Defines a static library. It is built only if a program or a test needs it. LARGE_SRCS names sources that take as long
+# to compile as a whole batch. They are compiled alone, so that a change to them or to a neighbour is tested sooner.
 function(dohle_library name)
-  cmake_parse_arguments(ARG "" "PROFILE" "SRCS;DEPS" PROFILE ${DOHLE_PROFILE} ${ARGN})
+  cmake_parse_arguments(ARG "" "PROFILE" "SRCS;LARGE_SRCS;DEPS" PROFILE ${DOHLE_PROFILE} ${ARGN})
+  list(TRANSFORM ARG_LARGE_SRCS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
   if(ARG_SRCS)
     add_library(${name} STATIC EXCLUDE_FROM_ALL)
     target_link_libraries(${name} PUBLIC dohle_options ${ARG_DEPS})
-    dohle_add_sources(${name} ${ARG_PROFILE} ${ARG_SRCS})
+    dohle_add_sources(${name} ${ARG_PROFILE} ${ARG_LARGE_SRCS} ${ARG_SRCS})
   else()
     add_library(${name} INTERFACE)
     target_link_libraries(${name} INTERFACE dohle_options ${ARG_DEPS})

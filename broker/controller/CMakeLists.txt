@@ -1,6 +1,7 @@
 dohle_library(broker_controller
-  SRCS activation.cc alter_partition.cc api_error.cc brokers.cc configs.cc controller.cc decision.cc directories.cc
+  SRCS activation.cc alter_partition.cc api_error.cc brokers.cc configs.cc decision.cc directories.cc
        due_work.cc elections.cc features.cc partition_change.cc placement.cc reassignments.cc restart_permits.cc topics.cc
+  LARGE_SRCS controller.cc
   DEPS broker_metadata)
 
 dohle_test(broker_controller_test

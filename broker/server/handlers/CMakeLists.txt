@@ -1,8 +1,9 @@
-# Each API has its own file, and all.cc lists them. all.cc takes as long to compile as a whole batch.
+# Each API has its own file, and all.cc lists them.
 file(GLOB handler_sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cc)
 list(FILTER handler_sources EXCLUDE REGEX "^all\\.cc$|_test\\.cc$")
 dohle_library(broker_handlers
-  SRCS ${handler_sources} ${CMAKE_CURRENT_SOURCE_DIR}/all.cc
+  SRCS ${handler_sources}
+  LARGE_SRCS all.cc
   DEPS broker_services broker_connections)
 
 dohle_test(broker_handlers_test
