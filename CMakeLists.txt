@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 
-# Clang compiles this tree in about half the time that g++ needs. Set CXX to use another compiler.
+# Clang compiles this tree faster than g++ does. Set CXX to use another compiler.
 if(NOT DEFINED CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX})
   find_program(DOHLE_CLANG NAMES clang++-19 clang++)
   if(DOHLE_CLANG)

@@ -7,9 +7,10 @@ option(DOHLE_PRECOMPILE "Use precompiled headers" ON)
 # setting DOHLE_PROFILE, and its tests use the profile of the same name with the suffix _test.
 set(DOHLE_PROFILE common)
 
-# dohle_profile(name HEADERS name ... [OPTIMIZE option] [NO_EXCEPTIONS] [DEPS target ...] [AFTER target])
-# HEADERS names files in cmake/precompiled. OPTIMIZE replaces the build type's optimisation level, except in debug
-# builds. AFTER names a target that generates headers.
+# dohle_profile(name [HEADERS name ...] [OPTIMIZE option] [NO_EXCEPTIONS] [DEPS target ...] [AFTER target])
+# HEADERS names the files in cmake/precompiled that form the precompiled header. DEPS names the libraries that those
+# files include, and AFTER names a target that generates headers for them. OPTIMIZE replaces the build type's
+# optimisation level, except in debug builds. NO_EXCEPTIONS compiles with -fno-exceptions.
 function(dohle_profile name)
   cmake_parse_arguments(ARG "NO_EXCEPTIONS" "OPTIMIZE;AFTER" "HEADERS;DEPS" ${ARGN})
   add_library(${name}_profile INTERFACE)
@@ -37,7 +38,8 @@ endfunction()
 # The broker is optimised for speed. Code that mostly waits for the network, such as the operator, is optimised for
 # size, which compiles faster. Optimising a test would take longer than running it.
 #
-# Only the operator's libraries and the test frameworks throw exceptions. Other code is compiled without them.
+# Exceptions are enabled only for code that calls a third-party library that throws them. `plain` is for such code
+# outside the operator, and `tool` is for code that only the build or the tests run.
 dohle_profile(common HEADERS common NO_EXCEPTIONS)
 dohle_profile(broker HEADERS common broker NO_EXCEPTIONS AFTER kafka_protocol)
 dohle_profile(compact HEADERS common client OPTIMIZE -Oz NO_EXCEPTIONS AFTER kafka_protocol)
@@ -99,7 +101,7 @@ endfunction()
 function(dohle_library name)
   cmake_parse_arguments(ARG "" "PROFILE" "SRCS;LARGE_SRCS;DEPS" PROFILE ${DOHLE_PROFILE} ${ARGN})
   list(TRANSFORM ARG_LARGE_SRCS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
-  if(ARG_SRCS)
+  if(ARG_SRCS OR ARG_LARGE_SRCS)
     add_library(${name} STATIC EXCLUDE_FROM_ALL)
     target_link_libraries(${name} PUBLIC dohle_options ${ARG_DEPS})
     dohle_add_sources(${name} ${ARG_PROFILE} ${ARG_LARGE_SRCS} ${ARG_SRCS})

@@ -37,8 +37,11 @@ env::Task<Forwarded> ForwardToController(RequestContext& context);
 env::Task<bool> MayAskAgain(RequestContext& context);
 
 // Calls `serve` if this node is the active controller, and otherwise forwards the request. If no controller
-// becomes active within kForwardPatience, `serve` is called and reports the error. `accept` runs first, so
-// that a malformed request is never forwarded. Returns nothing if the connection is to be closed.
+// becomes active within kForwardPatience, `serve` is called and reports the error. If `serve` responds with
+// NOT_CONTROLLER, the request is tried again, so `serve` can run several times.
+//
+// `accept` runs first, so that a malformed request is never forwarded. It must close the connection if it
+// returns false. `body` must outlive the task. Returns nothing if the connection is to be closed.
 env::Task<std::optional<kafka::EncodedMessage>> ServeOnActiveController(
     RequestContext& context, std::string_view body, bool (*accept)(RequestContext&, std::string_view body),
     ServeFunction serve);

@@ -24,7 +24,7 @@ void Reset(Message* message) {
 }
 
 // Replaces the contents of `array` with `length` default elements. This compiles faster than resize(), which
-// must also be able to move existing elements.
+// must also be able to move existing elements. Reader::ArrayLength() must have checked `length`.
 template <typename Element>
 void Refill(std::vector<Element>& array, int64_t length) {
   std::vector<Element>(static_cast<size_t>(length)).swap(array);

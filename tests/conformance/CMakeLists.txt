@@ -3,7 +3,8 @@ add_test(NAME kafka_schema_conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/schem
 set_tests_properties(kafka_schema_conformance PROPERTIES LABELS conformance TIMEOUT 900)
 
 # Not a dohle_test: run.sh makes what it reads first.
-dohle_program(kafka_vectors_test ON_REQUEST SRCS codec/vectors_test.cc DEPS kafka_inspection GTest::gtest GTest::gtest_main)
+dohle_program(kafka_vectors_test ON_REQUEST PROFILE common_test
+  SRCS codec/vectors_test.cc DEPS kafka_inspection GTest::gtest GTest::gtest_main)
 add_test(NAME kafka_codec_conformance
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/codec/run.sh $<TARGET_FILE:kafka_vectors_test> ${CMAKE_BINARY_DIR}/kafka_vectors)
 set_tests_properties(kafka_codec_conformance PROPERTIES LABELS "conformance;long" TIMEOUT 900)
