@@ -448,7 +448,7 @@ spec:
                           - message: must consist of lower case letters and digits, and begin with a letter
                             rule: self.matches('^[a-z][a-z0-9]*$')
                           - message: The listener names controller and metrics are reserved. Choose another name.
-                            rule: self != 'controller' && self != 'metrics'
+                            rule: "self != 'controller' && self != 'metrics'"
                       nodePort:
                         description: The node port of the bootstrap Service of a listener of type `nodePort`. If omitted, Kubernetes chooses a port.
                         format: int32
@@ -464,7 +464,7 @@ spec:
                         type: integer
                         x-kubernetes-validations:
                           - message: Port 9404 is reserved for metrics and port 9093 for the controller. Choose another port.
-                            rule: self != 9404 && self != 9093
+                            rule: "self != 9404 && self != 9093"
                       type:
                         default: internal
                         description: Selects which clients can connect. `internal` serves clients in the Kubernetes cluster. `nodePort` also serves clients that can reach its nodes. `loadBalancer` serves clients through load balancers.
@@ -541,7 +541,7 @@ spec:
                       type: object
                       x-kubernetes-validations:
                         - message: The label prefixes dohle.dev/ and app.kubernetes.io/ are reserved for the operator. Choose another prefix.
-                          rule: self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))
+                          rule: "self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))"
                   type: object
                 priorityClassName:
                   description: The PriorityClass of the Pods. If omitted, they have the default priority.
@@ -630,7 +630,7 @@ spec:
                       type: object
                       x-kubernetes-validations:
                         - message: The label prefixes dohle.dev/ and app.kubernetes.io/ are reserved for the operator. Choose another prefix.
-                          rule: self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))
+                          rule: "self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))"
                   type: object
                 storage:
                   default: {}
@@ -1086,7 +1086,7 @@ spec:
           type: object
           x-kubernetes-validations:
             - message: A Cluster's name must be at most 40 lower case letters, digits and dashes and begin with a letter, because Services are named after it. Choose another name.
-              rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 40
+              rule: "self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 40"
       served: true
       storage: true
       subresources:

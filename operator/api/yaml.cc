@@ -22,6 +22,8 @@ bool IsPlainText(std::string_view text) {
   if (std::find(kWords.begin(), kWords.end(), lower) != kWords.end()) return false;
   const bool printable = std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c != 0x7f; });
   if (!printable || text.ends_with(' ')) return false;
+  // yaml-cpp 0.8 quotes any text with an ampersand, and 0.7 does not. The output must be the same with both.
+  if (text.find('&') != std::string_view::npos) return false;
   if (lower == ".nan" || lower == ".inf") return false;
   // Numbers, dates and ~ begin with something else than these.
   const size_t dot = lower.starts_with('.') ? 1 : 0;

@@ -155,7 +155,7 @@ spec:
                     - message: must be letters, digits, dots, underscores and dashes
                       rule: self.matches('^[-._a-zA-Z0-9]+$')
                     - message: "a topic can't be called . or ..: choose another topicName"
-                      rule: self != '.' && self != '..'
+                      rule: "self != '.' && self != '..'"
                     - message: "names that begin with __ are reserved for Kafka's internal topics: choose another topicName"
                       rule: "!self.startsWith('__')"
               type: object
@@ -163,11 +163,11 @@ spec:
                 - message: set either cluster (the name of a Cluster in this namespace) or bootstrapServers (the addresses of any Kafka cluster), but not both
                   rule: has(self.cluster) != has(self.bootstrapServers)
                 - message: "cluster can't be changed: restore the previous value, or create another Topic"
-                  rule: has(self.cluster) == has(oldSelf.cluster) && (!has(self.cluster) || self.cluster == oldSelf.cluster)
+                  rule: "has(self.cluster) == has(oldSelf.cluster) && (!has(self.cluster) || self.cluster == oldSelf.cluster)"
                 - message: "bootstrapServers can't be changed: restore the previous value, or create another Topic"
-                  rule: has(self.bootstrapServers) == has(oldSelf.bootstrapServers) && (!has(self.bootstrapServers) || self.bootstrapServers == oldSelf.bootstrapServers)
+                  rule: "has(self.bootstrapServers) == has(oldSelf.bootstrapServers) && (!has(self.bootstrapServers) || self.bootstrapServers == oldSelf.bootstrapServers)"
                 - message: "topicName can't be changed, because Kafka cannot rename topics: restore the previous value, or create another Topic"
-                  rule: has(self.topicName) == has(oldSelf.topicName) && (!has(self.topicName) || self.topicName == oldSelf.topicName)
+                  rule: "has(self.topicName) == has(oldSelf.topicName) && (!has(self.topicName) || self.topicName == oldSelf.topicName)"
                 - message: "autoscaling.maxPartitions is less than partitions: raise maxPartitions"
                   rule: "!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions"
             status:
