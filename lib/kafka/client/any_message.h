@@ -22,7 +22,8 @@
 
 namespace dohle::kafka::client {
 
-// Owns a request message of any API. Bytes that the message borrows must stay valid until it has been sent.
+// Owns a request message of any API. Bytes that the message borrows must stay valid until the call that sends
+// it has returned. An AnyRequest cannot be copied. It can be moved, also to another thread.
 class AnyRequest {
  public:
   template <typename Request>
@@ -65,7 +66,7 @@ struct RawResponse {
 // A decoded response, together with the bytes that it borrows from.
 template <typename Response>
 struct Answer {
-  std::unique_ptr<const std::string> bytes;
+  std::unique_ptr<const std::string> bytes;  // Null if the response was produced in this process.
   Response message;
 };
 
