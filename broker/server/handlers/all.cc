@@ -177,7 +177,7 @@ struct Row {
   uint8_t listeners;
 };
 
-// This function is not inlined, because the table would take seconds longer to compile.
+// Inlining this function into every row of the table would only make this file slower to compile.
 [[gnu::noinline]] Row MakeRow(kafka::ApiKey key, kafka::VersionRange versions, ServeFunction serve) {
   const ServedApi api{key, versions, versions, serve};
   return {api, api, kafka::FindApi(static_cast<int16_t>(key))->listeners};
