@@ -123,6 +123,12 @@ bool FilterMatchedNothing() {
 }  // namespace
 }  // namespace dohle
 
+// Copies of an absl::Status share a reference count. The increment is inline, but the decrement is inside the
+// system's Abseil library, which ThreadSanitizer has not instrumented. The sanitizer therefore reports a
+// false race whenever one thread copies a Status and another thread releases the last copy.
+// NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming)
+extern "C" const char* __tsan_default_suppressions() { return "race:^~Status$\n"; }
+
 int main(int argc, char** argv) {
   testing::InitGoogleMock(&argc, argv);
   // GoogleTest takes ownership of the listener.
