@@ -1,5 +1,5 @@
 dohle_library(broker_raft
-  SRCS divergence.cc election.cc flat_json.cc machine.cc machine_answers.cc machine_requests.cc
+  SRCS divergence.cc election.cc epoch_limit.cc flat_json.cc machine.cc machine_answers.cc machine_requests.cc
        machine_roles.cc machine_voters.cc raft.cc replicas.cc types.cc
   DEPS base)
 
@@ -8,7 +8,8 @@ dohle_library(broker_raft_sim
   DEPS broker_raft)
 
 dohle_test(broker_raft_test
-  SRCS divergence_test.cc raft_failover_test.cc raft_replication_test.cc raft_test.cc raft_upgrade_test.cc types_test.cc
+  SRCS divergence_test.cc raft_failover_test.cc raft_replication_test.cc raft_test.cc raft_upgrade_test.cc
+       raft_validation_test.cc types_test.cc
   DEPS broker_raft_sim rapidcheck)
 
 dohle_test(broker_raft_simulation_test

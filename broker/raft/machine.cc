@@ -94,7 +94,9 @@ void Raft::Machine::OnTimePassed() {
       return LosePreVote();
     case Role::kResigned:
       // The epoch has to change, so that nobody takes this node for its leader any more.
-      return BecomeUnattached(election_.epoch + 1, kNoNode);
+      if (election_.epoch < kLastEpoch) return BecomeUnattached(election_.epoch + 1, kNoNode);
+      role_deadline_ms_ = INT64_MAX;
+      return;
     case Role::kUnattached:
     case Role::kFollower:
     case Role::kCandidate:

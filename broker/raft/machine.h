@@ -8,6 +8,7 @@
 #include <set>
 
 #include "broker/raft/chance.h"
+#include "broker/raft/epoch_limit.h"
 #include "broker/raft/raft.h"
 
 namespace dohle::raft {
@@ -115,6 +116,14 @@ class Raft::Machine {
   bool IsMeantForUs(const std::optional<ReplicaKey>& voter) const;
   void HeardFrom(NodeId id);
   bool Learn(const KnownLeader& leader);
+  // Returns whether this node leads, or has led or fetched from a leader within the fetch timeout.
+  bool HasRecentLeader() const;
+  // Returns whether a request names this node with its directory id, which senders learn from a voter set.
+  bool NamesOwnDirectory(const std::optional<ReplicaKey>& voter) const;
+  // Returns whether `sender` may take part in an election with a request that is addressed to `voter`.
+  bool AcceptsSender(const ReplicaKey& sender, const std::optional<ReplicaKey>& voter) const;
+  // Validates the claim of a BeginQuorumEpoch or EndQuorumEpoch request, and follows `leader` if it is valid.
+  RaftError LearnFromRequest(KnownLeader leader, const std::optional<ReplicaKey>& voter);
   VoteResponse DecideVote(const VoteRequest& request);
   void VoteFor(const ReplicaKey& candidate);
   void StandIfNeeded(const VoteRequest& refused);
@@ -134,6 +143,7 @@ class Raft::Machine {
   RaftError CheckVoterChange();
   bool Supports(const Voter& voter) const;
   Answered<RaftError> NoteStaticVoter(const Voter& voter);
+  void CorrectStaticDirectory(const ReplicaKey& fetching);
   Answered<RaftError> Change(VoterSet voters);
   void EndChange(RaftError error);
   void OnCommitted();
@@ -162,6 +172,8 @@ class Raft::Machine {
   // By its own log it is no voter any more, but others, who don't have that record, can't elect anybody
   // without it, as its log is ahead of theirs: it stands itself (Ongaro's dissertation, section 4.2.2).
   bool asked_as_voter_ = false;
+  std::optional<int64_t> leader_contact_ms_;  // The last time that this node led or heard from a leader.
+  EpochLimit epoch_limit_;
   std::set<NodeId> gone_;  // processes that are known to be dead
   Ballot ballot_;
   std::map<NodeId, Unanswered> unanswered_;

@@ -5,10 +5,22 @@
 #include "broker/raft/machine.h"
 
 namespace dohle::raft {
+namespace {
+
+// No log reaches this offset, and arithmetic on smaller offsets cannot overflow.
+constexpr Offset kMaxSnapshotOffset{INT64_MAX / 2};
+
+}  // namespace
 
 bool Raft::Machine::Consider(NodeId from, RaftError error, const KnownLeader& leader) {
   HeardFrom(from);
   if (leader.epoch < election_.epoch || error == RaftError::kUnknownLeaderEpoch) return false;
+  if (!epoch_limit_.AdmitResponse(election_.epoch, leader.epoch, now_ms_)) return false;
+  // A forged request may have named the wrong leader for this epoch. The real leader's response corrects it.
+  const bool contradicts = leader.epoch == election_.epoch && knows_leader() && leader.id != kNoNode &&
+                           leader.id != election_.leader_id;
+  const bool concerns_others = leader.id != config_.local.id && election_.leader_id != config_.local.id;
+  if (contradicts && concerns_others && from == leader.id && !leader_heard_) BecomeFollower(leader);
   if (leader.epoch > election_.epoch || error == RaftError::kFencedLeaderEpoch ||
       error == RaftError::kNotLeaderOrFollower) {
     const bool followed = role_ == Role::kFollower && leader.epoch == election_.epoch &&
@@ -76,14 +88,16 @@ void Raft::Machine::On(const FetchAnswered& answered) {
   if (!Consider(answered.from, response.error, response.leader)) return;
   // Only the leader answers without an error, but a node that didn't know may have heard of it just now.
   if (role_ != Role::kFollower || response.leader.id != election_.leader_id) return;
+  const std::optional<OffsetAndEpoch> snapshot = config_.log->LatestSnapshot();
+  const Offset committed = std::max(high_watermark_, snapshot.has_value() ? snapshot->offset : Offset(0));
   if (response.snapshot.has_value()) {
-    if (response.snapshot->offset < Offset(0) || response.snapshot->epoch < LeaderEpoch(0)) return;
+    // A snapshot replaces the whole log, so it must contain every committed record.
+    if (response.snapshot->offset < committed || response.snapshot->offset > kMaxSnapshotOffset) return;
+    if (response.snapshot->epoch < LeaderEpoch(0) || response.snapshot->epoch > election_.epoch) return;
     snapshot_end_ = response.snapshot->offset;
     effects_.push_back(raft::FetchSnapshot{*response.snapshot});
   } else if (response.diverging.has_value()) {
     const Offset offset = TruncationOffset(*config_.log, *response.diverging);
-    const std::optional<OffsetAndEpoch> snapshot = config_.log->LatestSnapshot();
-    const Offset committed = std::max(high_watermark_, snapshot.has_value() ? snapshot->offset : Offset(0));
     // An epoch that was begun here as leader, and whose records the power took, goes, too.
     const OffsetAndEpoch end = log_end();
     const bool cuts = offset < end.offset || (offset == end.offset && response.diverging->epoch < end.epoch);
@@ -97,6 +111,7 @@ void Raft::Machine::On(const FetchAnswered& answered) {
     UpdateFollowerHighWatermark();
   }
   leader_heard_ = true;
+  leader_contact_ms_ = now_ms_;
   leader_lost_ = false;
   ask_bootstrap_ = false;
   attempts_ = 0;
@@ -111,6 +126,7 @@ void Raft::Machine::On(const FetchSnapshotAnswered& answered) {
   if (role_ != Role::kFollower || answered.from != election_.leader_id) return;
   if (answered.error != RaftError::kNone) snapshot_end_ = kNoOffset;
   leader_heard_ = true;
+  leader_contact_ms_ = now_ms_;
   if (!stopping_) role_deadline_ms_ = now_ms_ + config_.fetch_timeout_ms;
 }
 

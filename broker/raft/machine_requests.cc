@@ -14,6 +14,39 @@ bool Raft::Machine::IsMeantForUs(const std::optional<ReplicaKey>& voter) const {
   return voter->directory_id.is_zero() || voter->directory_id == config_.local.directory_id;
 }
 
+bool Raft::Machine::HasRecentLeader() const {
+  return leads() ||
+         (leader_contact_ms_.has_value() && now_ms_ - *leader_contact_ms_ < config_.fetch_timeout_ms);
+}
+
+bool Raft::Machine::NamesOwnDirectory(const std::optional<ReplicaKey>& voter) const {
+  return voter == config_.local && !voter->directory_id.is_zero();
+}
+
+bool Raft::Machine::AcceptsSender(const ReplicaKey& sender, const std::optional<ReplicaKey>& voter) const {
+  if (sender.id < NodeId(0) || sender.id == config_.local.id) return false;
+  const bool sender_is_voter = voters_.Contains(sender);
+  if (sender_is_voter && is_voter()) return true;
+  // Either node may have become a voter through a record that this node has not fetched yet (KIP-853). As
+  // long as there is a leader, that record will arrive, and so there is no need to believe the sender.
+  if (HasRecentLeader()) return false;
+  return sender_is_voter || NamesOwnDirectory(voter);
+}
+
+RaftError Raft::Machine::LearnFromRequest(KnownLeader leader, const std::optional<ReplicaKey>& voter) {
+  if (leader.epoch < election_.epoch) return RaftError::kFencedLeaderEpoch;
+  if (leader.id < NodeId(0) || leader.id == config_.local.id) return RaftError::kInvalidRequest;
+  // The current leader need not be a voter, because it may have removed itself.
+  const bool is_current = leader.epoch == election_.epoch && leader.id == election_.leader_id;
+  if (!is_current && !AcceptsSender({leader.id, DirectoryId()}, voter)) return RaftError::kInvalidRequest;
+  if (!epoch_limit_.AdmitRequest(election_.epoch, leader.epoch, now_ms_)) return RaftError::kInvalidRequest;
+  // A request must not redirect fetches away from a configured address or from an address that works.
+  const bool is_configured = config_.kraft_version == 0 && voters_.Find(leader.id) != nullptr;
+  if (is_configured || (is_current && HasRecentLeader())) leader.endpoints.clear();
+  HeardFrom(leader.id);
+  return Learn(leader) ? RaftError::kNone : RaftError::kInvalidRequest;
+}
+
 // False if it can't be true: an epoch has one leader.
 bool Raft::Machine::Learn(const KnownLeader& leader) {
   if (leader.epoch < election_.epoch) return true;
@@ -61,6 +94,14 @@ VoteResponse Raft::Machine::DecideVote(const VoteRequest& request) {
   }
   if (request.epoch < election_.epoch) return refuse(RaftError::kFencedLeaderEpoch);
   if (request.candidate.id < NodeId(0)) return refuse(RaftError::kInvalidRequest);
+  const bool accepted = AcceptsSender(request.candidate, request.voter);
+  // A removed voter whose epoch is ahead cannot fetch the record of its removal until the quorum catches up.
+  const bool may_be_former_voter =
+      request.pre_vote && is_voter() && config_.kraft_version > 0 && NamesOwnDirectory(request.voter);
+  if (!accepted && !may_be_former_voter) return response;
+  if (!epoch_limit_.AdmitRequest(election_.epoch, request.epoch, now_ms_)) {
+    return refuse(RaftError::kInvalidRequest);
+  }
   HeardFrom(request.candidate.id);
   const bool newer = request.epoch > election_.epoch;
   const bool leaves = config_.rules.leave_older_epoch;
@@ -69,7 +110,9 @@ VoteResponse Raft::Machine::DecideVote(const VoteRequest& request) {
 
   Electorate electorate{role_, knows_leader(), leader_heard_, election_.voted, log_end()};
   if (newer && !leaves) electorate = {Role::kUnattached, false, false, std::nullopt, log_end()};
-  response.granted = GrantsVote(electorate, request, config_.rules);
+  // A voter that this node does not know can only have been added by a record that this node lacks.
+  const bool may_be_voter = voters_.Contains(request.candidate) || !IsUpToDate(log_end(), request.log_end);
+  response.granted = accepted && may_be_voter && GrantsVote(electorate, request, config_.rules);
   if (!response.granted) StandIfNeeded(request);
   if (!response.granted || request.pre_vote || (newer && !leaves)) return response;
   if (election_.voted != request.candidate) VoteFor(request.candidate);
@@ -105,19 +148,10 @@ void Raft::Machine::VoteFor(const ReplicaKey& candidate) {
 Answered<QuorumEpochResponse> Raft::Machine::BeginQuorumEpoch(const BeginQuorumEpochRequest& request,
                                                               int64_t now_ms) {
   now_ms_ = now_ms;
-  RaftError error = RaftError::kNone;
-  if (request.leader.epoch < election_.epoch) {
-    error = RaftError::kFencedLeaderEpoch;
-  } else if (request.leader.id < NodeId(0)) {
-    error = RaftError::kInvalidRequest;
-  } else {
-    HeardFrom(request.leader.id);
-    if (!Learn(request.leader)) {
-      error = RaftError::kInvalidRequest;
-    } else {
-      LeaderAlive();
-      if (!IsMeantForUs(request.voter)) error = RaftError::kInvalidVoterKey;
-    }
+  RaftError error = LearnFromRequest(request.leader, request.voter);
+  if (error == RaftError::kNone) {
+    LeaderAlive();
+    if (!IsMeantForUs(request.voter)) error = RaftError::kInvalidVoterKey;
   }
   QuorumEpochResponse response{error, Known()};
   SendDue();
@@ -138,15 +172,11 @@ void Raft::Machine::LeaderAlive() {
 Answered<QuorumEpochResponse> Raft::Machine::EndQuorumEpoch(const EndQuorumEpochRequest& request,
                                                             int64_t now_ms) {
   now_ms_ = now_ms;
-  RaftError error = RaftError::kNone;
-  if (request.epoch < election_.epoch) {
-    error = RaftError::kFencedLeaderEpoch;
-  } else if (request.leader < NodeId(0)) {
-    error = RaftError::kInvalidRequest;
-  } else {
-    HeardFrom(request.leader);
-    if (!Learn({request.leader, request.epoch, request.leader_endpoints})) error = RaftError::kInvalidRequest;
-  }
+  KnownLeader resigning{request.leader, request.epoch, request.leader_endpoints};
+  // A node that could not follow this leader has no use for its address now.
+  const bool is_current = request.epoch == election_.epoch && request.leader == election_.leader_id;
+  if (is_current && leader_endpoints_.empty()) resigning.endpoints.clear();
+  const RaftError error = LearnFromRequest(std::move(resigning), std::nullopt);
   if (error == RaftError::kNone && role_ == Role::kFollower && election_.leader_id == request.leader) {
     size_t position = 0;
     while (position < request.preferred_successors.size() &&
@@ -195,6 +225,7 @@ Answered<FetchDecision> Raft::Machine::Fetch(const FetchRequest& request, int64_
         CheckFetchPosition(*config_.log, request.fetch_offset, request.last_fetched_epoch);
     if (!position.diverging.has_value() && !position.snapshot.has_value()) {
       leading_->replicas.Fetched(voters_, request.replica, request.fetch_offset, log_end().offset, now_ms);
+      CorrectStaticDirectory(request.replica);
       unanswered_.erase(request.replica.id);  // it knows who leads
       UpdateLeaderHighWatermark();
     }

@@ -60,6 +60,7 @@ void Raft::Machine::LeaveLeading() {
   leader_heard_ = false;
   ask_bootstrap_ = false;
   if (!leads()) return;
+  leader_contact_ms_ = now_ms_;
   EndChange(RaftError::kNotLeaderOrFollower);
   leading_.reset();
 }
@@ -142,6 +143,7 @@ void Raft::Machine::LosePreVote() {
 }
 
 void Raft::Machine::BecomeCandidate() {
+  if (election_.epoch == kLastEpoch) return LosePreVote();
   role_ = Role::kCandidate;
   leader_endpoints_.clear();
   ballot_.Begin(config_.local.id);

@@ -65,6 +65,8 @@ Answered<RaftError> Raft::Machine::UpdateVoter(const Voter& voter, int64_t now_m
   now_ms_ = now_ms;
   if (const RaftError error = CheckVoterChange(); error != RaftError::kNone) return {error, Take()};
   if (voter.endpoints.empty() || !Supports(voter)) return {RaftError::kInvalidRequest, Take()};
+  // The leader knows its own endpoints and never sends this request.
+  if (voter.key.id == config_.local.id) return {RaftError::kInvalidRequest, Take()};
   if (config_.kraft_version < 1) return NoteStaticVoter(voter);
   VoterSet changed = voters_;
   const auto found = std::find_if(changed.voters.begin(), changed.voters.end(),
@@ -84,6 +86,15 @@ Answered<RaftError> Raft::Machine::NoteStaticVoter(const Voter& voter) {
   leading_->replicas.Heard(voters_, voter.key, now_ms_);
   effects_.push_back(VoterChangeDone{RaftError::kNone});
   return {RaftError::kNone, Take()};
+}
+
+// Raising kraft.version stores the reported directory ids, and wrong ids would leave the quorum without a
+// majority forever. A voter reports its id only once per epoch, but it repeats the id in every fetch.
+void Raft::Machine::CorrectStaticDirectory(const ReplicaKey& fetching) {
+  if (config_.kraft_version > 0 || fetching.directory_id.is_zero()) return;
+  for (Voter& voter : leading_->told.voters) {
+    if (voter.key.id == fetching.id && !voter.key.directory_id.is_zero()) voter.key = fetching;
+  }
 }
 
 Answered<RaftError> Raft::Machine::RaiseKraftVersion(int16_t level, bool validate_only, int64_t now_ms) {

@@ -6,6 +6,8 @@ namespace dohle::raft {
 namespace {
 
 constexpr int64_t kObserverSessionMs = 5 * 60 * 1000;
+// Any client can fetch under a new replica id, so the number of observers that are tracked must be bounded.
+constexpr size_t kMaxTrackedReplicas = 2000;
 constexpr int64_t kCaughtUpWithinMs = 60 * 60 * 1000;
 
 // The voter that `key` speaks for. With kraft.version 0 voters have no directory: the id alone says it.
@@ -59,7 +61,15 @@ void Replicas::Fetched(const VoterSet& voters, const ReplicaKey& key, Offset off
                        int64_t now_ms) {
   if (key.id.value() < 0 || key.id == local_.id) return;
   const Voter* voter = VoterOf(voters, key);
-  if (voter == nullptr && !progress_.contains(key)) ForgetEarlierDisks(voters, key.id);
+  if (voter == nullptr && !progress_.contains(key)) {
+    ForgetEarlierDisks(voters, key.id);
+    if (progress_.size() >= kMaxTrackedReplicas) {
+      const auto eviction_order = [&voters](const auto& entry) {
+        return VoterOf(voters, entry.first) == nullptr ? entry.second.last_fetch_ms : INT64_MAX;
+      };
+      progress_.erase(std::ranges::min_element(progress_, {}, eviction_order));
+    }
+  }
   Progress& progress = progress_[voter == nullptr ? key : voter->key];
   if (offset >= leader_end) {
     progress.last_caught_up_ms = now_ms;
