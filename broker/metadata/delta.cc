@@ -14,6 +14,12 @@ constexpr int32_t kNoLeaderChange = -2;
 
 Status Contradiction(std::string message) { return Status(StatusCode::kDataLoss, std::move(message)); }
 
+// An epoch stays at its maximum, because a negative epoch would mean "unknown" to brokers and clients.
+template <typename Epoch>
+void Increment(Epoch* epoch) {
+  if (epoch->value() < INT32_MAX) ++*epoch;
+}
+
 Replicas ToReplicas(const std::vector<int32_t>& ids) {
   Replicas replicas;
   replicas.reserve(ids.size());
@@ -79,7 +85,7 @@ Status Apply(const kafka::PartitionChangeRecord& record, PartitionRegistration* 
   if (record.last_known_elr) partition->last_known_elr = ToReplicas(*record.last_known_elr);
   if (record.leader != kNoLeaderChange) {
     partition->leader = NodeId(record.leader);
-    ++partition->leader_epoch;
+    Increment(&partition->leader_epoch);
   }
   if (record.leader_recovery_state != -1) {
     if (record.leader_recovery_state < 0 || record.leader_recovery_state > 1) {
@@ -87,7 +93,7 @@ Status Apply(const kafka::PartitionChangeRecord& record, PartitionRegistration* 
     }
     partition->leader_recovery_state = static_cast<LeaderRecoveryState>(record.leader_recovery_state);
   }
-  ++partition->partition_epoch;
+  Increment(&partition->partition_epoch);
   return OkStatus();
 }
 
@@ -370,7 +376,7 @@ class RecordReplay {
       PartitionRegistration* cleared = image_.topics.by_id.FindMutable(id)->partitions.FindMutable(index);
       cleared->elr.clear();
       cleared->last_known_elr.clear();
-      ++cleared->partition_epoch;
+      Increment(&cleared->partition_epoch);
       changes_.partitions[id].insert(index);
     }
   }

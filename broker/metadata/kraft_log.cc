@@ -252,7 +252,9 @@ env::Task<Status> KraftLog::Stop() {
   co_await member_.tasks().WaitForNone();
   const env::LaneGuard in_lane = co_await lane_.Enter();
   if (!failure_.ok()) co_return failure_;
-  co_return log().Close();
+  const Status closed = log().Close();
+  if (closed.ok()) co_await member_.RecordCommittedOffset();
+  co_return closed;
 }
 
 // Others may never answer: only what the local disk does is waited for without end.

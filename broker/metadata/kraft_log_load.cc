@@ -30,6 +30,7 @@ KraftLog::KraftLog(MetadataLogOptions options)
 }
 
 Status KraftLog::Load() {
+  DOHLE_RETURN_IF_ERROR(member_.repair().CheckAndPrepare());
   DOHLE_RETURN_IF_ERROR(member_.store().Open(options_.config, NowMs()));
   last_snapshot_ms_ = NowMs();
   DOHLE_RETURN_IF_ERROR(member_.store().ReadLatestSnapshot(&replay_));
@@ -42,7 +43,7 @@ Status KraftLog::Load() {
                       "controller.quorum.voters or controller.quorum.bootstrap.servers",
                       member_.store().directory());
   }
-  if (voters.IsOnlyVoter(member_.local())) {
+  if (voters.IsOnlyVoter(member_.local()) && !member_.repair().in_progress()) {
     // Whatever is in the log will be committed.
     replay_.set_control(member_.control().Latest());
   } else if (options_.transport == nullptr) {

@@ -21,6 +21,7 @@ env::Task<void> KraftLog::SnapshotLoop(Hold) {
     bool due = false;
     {
       const env::LaneGuard in_lane = co_await lane_.Enter();
+      co_await member_.RecordCommittedOffset();
       due = SnapshotDue();
     }
     if (due) co_await SnapshotNow();

@@ -187,8 +187,12 @@ StatusOr<raft::ElectionState> MetadataStore::ReadElection() {
   if (!file_system_.Exists(path)) return raft::ElectionState();
   DOHLE_ASSIGN_OR_RETURN(const std::string content, file_system_.ReadWhole(path));
   StatusOr<raft::ElectionState> state = raft::ParseQuorumState(content);
-  if (!state.ok()) return MakeStatus(state.status().code(), "{}: {}", path, Message(state.status()));
-  return state;
+  if (state.ok()) return state;
+  return MakeStatus(
+      state.status().code(),
+      "{}: {}. The file only records this node's last vote. Wait until the other voters, if there "
+      "are any, have a leader, then delete the file and start this node again",
+      path, Message(state.status()));
 }
 
 Status MetadataStore::WriteElection(const raft::ElectionState& state, int16_t kraft_version) {

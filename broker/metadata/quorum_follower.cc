@@ -18,7 +18,8 @@ namespace {
 constexpr std::string_view kModule = "metadata";
 constexpr int32_t kSnapshotPieceBytes = 1 << 20;    // controller.quorum.fetch.snapshot.max.bytes
 constexpr int16_t kFirstVersionWithoutWaiting = 1;  // of AddRaftVoter (KIP-1186)
-constexpr int64_t kMaxSnapshotBytes = int64_t{4} << 30;
+// A snapshot is verified in memory. This size is enough for several million partitions.
+constexpr int64_t kMaxSnapshotBytes = int64_t{1} << 30;
 
 using kafka::ErrorCode;
 using kafka::client::AnyRequest;
@@ -53,6 +54,7 @@ env::Task<void> QuorumFollower::Run(env::RunningTasks::Hold) {
       const env::LaneGuard in_lane = co_await member_.lane().Enter();
       if (ended()) co_return;
       unflushed = Acknowledges() && member_.store().unflushed();
+      if (!unflushed && member_.repair().in_progress()) co_await member_.FinishRepairIfCaughtUp();
       if (!unflushed) plan = MakePlan();
     }
     if (unflushed) {
@@ -90,7 +92,7 @@ std::optional<QuorumFollower::Plan> QuorumFollower::MakePlan() {
   plan.log_end = member_.store().End();
   plan.request = {member_.local(), plan.target.epoch, plan.log_end.offset, plan.log_end.epoch};
   plan.high_watermark = member_.raft().high_watermark();
-  plan.change = member_.raft().TakeOwnChange(member_.NowMs());
+  if (!member_.repair().in_progress()) plan.change = member_.raft().TakeOwnChange(member_.NowMs());
   return plan;
 }
 
@@ -333,8 +335,13 @@ env::Task<StatusOr<std::string>> QuorumFollower::TakePiece(const Plan& plan,
   const std::string_view bytes = piece.unaligned_records.contiguous();
   const uint64_t end = download->position + bytes.size();
   const raft::OffsetAndEpoch id{Offset(piece.snapshot_id.end_offset), LeaderEpoch(piece.snapshot_id.epoch)};
+  if (piece.size > kMaxSnapshotBytes) {
+    co_return MakeStatus(StatusCode::kFailedPrecondition,
+                         "the snapshot has {} bytes, and the limit is {} bytes", piece.size,
+                         kMaxSnapshotBytes);
+  }
   if (id != download->id || piece.position != static_cast<int64_t>(download->position) || bytes.empty() ||
-      piece.size < static_cast<int64_t>(end) || piece.size > kMaxSnapshotBytes) {
+      piece.size < static_cast<int64_t>(end)) {
     co_return MakeStatus(StatusCode::kFailedPrecondition,
                          "a piece that wasn't asked for: {} of {} bytes at {}", bytes.size(), piece.size,
                          piece.position);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/metadata/rules.h"
+#include "broker/raft/epoch_limit.h"
 #include "lib/base/log.h"
 #include "lib/env/blocking_pool.h"
 
@@ -23,7 +24,8 @@ QuorumMember::QuorumMember(const MetadataLogOptions& options, QuorumHandler& han
       handler_(handler),
       names_{options.cluster_id,
              options.controller_endpoints.empty() ? "" : options.controller_endpoints.front().name},
-      store_(*options.file_system, env::JoinPath(options.log_dir, kMetadataLogDirectory)) {
+      store_(*options.file_system, env::JoinPath(options.log_dir, kMetadataLogDirectory)),
+      repair_(options_) {
   if (options_.transport == nullptr) return;
   peers_ = std::make_unique<QuorumPeers>(*options_.transport, *options_.executor,
                                          absl::Milliseconds(options_.timeouts.request_timeout_ms));
@@ -62,7 +64,8 @@ std::optional<Offset> QuorumMember::CommittedInLane() const {
 
 void QuorumMember::NoteCommittedInLane(const raft::FetchResponse& response) {
   if (response.error == raft::RaftError::kNone && response.high_watermark != kNoOffset)
-    told_ = Told{response.leader.id, response.leader.epoch, response.high_watermark};
+    told_ = Told{response.leader.id, response.leader.epoch, response.high_watermark,
+                 !response.diverging && !response.snapshot};
 }
 
 Status QuorumMember::MakeRaft() {
@@ -73,10 +76,18 @@ Status QuorumMember::MakeRaft() {
   const raft::OffsetAndEpoch end = store_.End();
   // It was followed while there was no room to say so. There was no vote in it, which is always stored first.
   if (config.persisted.epoch < end.epoch) config.persisted = {end.epoch, kNoNode, std::nullopt};
+  if (config.persisted.epoch == raft::kLastEpoch) {
+    log::Error(
+        kModule,
+        "The metadata quorum has reached its last epoch, so this node cannot start an election. If the "
+        "log ends in an earlier epoch (it ends in {}), stop all nodes, delete the file quorum-state from "
+        "the metadata directory of each node ({} here), and start them again.",
+        end.epoch.value(), store_.directory());
+  }
   const ControlState& control = control_.Latest();
   // Without a record of them in the log itself the leader has to write the voters there.
   config.voters_in_log = control.kraft_version == 0 || end.offset > Offset(0);
-  config.voters = control.voters;
+  config.voters = EffectiveVoters();
   config.kraft_version = KraftVersion();
   config.local_endpoints = options_.controller_endpoints;
   config.auto_join = options_.auto_join && options_.is_controller;
@@ -99,8 +110,17 @@ int16_t QuorumMember::KraftVersion() const {
   return dynamic ? std::max<int16_t>(1, level) : level;
 }
 
+raft::VoterSet QuorumMember::EffectiveVoters() const {
+  raft::VoterSet voters = control_.Latest().voters;
+  if (repair_.in_progress()) {
+    std::erase_if(voters.voters,
+                  [this](const raft::Voter& voter) { return voter.key.id == options_.node_id; });
+  }
+  return voters;
+}
+
 raft::VotersChanged QuorumMember::VotersSince(Offset offset) const {
-  return {control_.Latest().voters, offset, KraftVersion()};
+  return {EffectiveVoters(), offset, KraftVersion()};
 }
 
 // ---- effects

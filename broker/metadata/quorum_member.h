@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "broker/metadata/control_history.h"
+#include "broker/metadata/log_repair.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/metadata_store.h"
 #include "broker/metadata/quorum_messages.h"
@@ -58,6 +59,7 @@ class QuorumMember {
   env::Lane& lane() { return lane_; }
   env::RunningTasks& tasks() { return tasks_; }
   MetadataStore& store() { return store_; }
+  LogRepair& repair() { return repair_; }
   ControlHistory& control() { return control_; }
   raft::Raft& raft() { return *raft_; }
   const QuorumNames& names() const { return names_; }
@@ -93,6 +95,11 @@ class QuorumMember {
   }
   // The log has begun anew behind the snapshot that `replay` has read.
   env::Task<Status> RestartBehind(LogReplay replay);
+  // Lets this node take part in elections again if a repair has restored all committed records. The log of a
+  // controller must be synced.
+  env::Task<void> FinishRepairIfCaughtUp();
+  // Records how much of the log is committed and synced, so that the next start can recognize damage.
+  env::Task<void> RecordCommittedOffset();
   // The level that counts here, committed or not.
   int16_t KraftVersion() const;
   // What a log or snapshot without voters means: those of the configuration.
@@ -141,6 +148,7 @@ class QuorumMember {
     NodeId leader;
     LeaderEpoch epoch;
     Offset committed;
+    bool position_accepted = false;  // The leader asked for neither a truncation nor a snapshot.
   };
 
   static void Append(raft::Effects more, raft::Effects* effects);
@@ -148,6 +156,9 @@ class QuorumMember {
   Status BeginToLead(const raft::AppendLeaderChange& change, raft::Effects* more);
   Status AppendLeaderChangeBatch(const raft::AppendLeaderChange& change, raft::Effects* more);
   Status AppendVotersBatch(const raft::AppendVoters& change, raft::Effects* more);
+  // Returns the voters for the state machine. During a repair they exclude this node, which then only
+  // observes.
+  raft::VoterSet EffectiveVoters() const;
   raft::VotersChanged VotersSince(Offset offset) const;
   Status AppendFetched(Fetched* fetched, raft::Effects* more);
   env::Task<Status> Truncate(Offset offset, Fetched* fetched, raft::Effects* more);
@@ -174,6 +185,7 @@ class QuorumMember {
 
   // Of the lane.
   MetadataStore store_;
+  LogRepair repair_;
   ControlHistory control_;
   std::optional<raft::Raft> raft_;
   std::optional<raft::ElectionState> unstored_;  // the newest, if `quorum-state` is older

@@ -1,6 +1,7 @@
 // What a member does to its log: appends, as the leader and as a follower, cuts, begins anew.
 #include <utility>
 
+#include "broker/metadata/batch_checks.h"
 #include "broker/metadata/quorum_member.h"
 #include "lib/base/log.h"
 #include "lib/env/blocking_pool.h"
@@ -90,15 +91,13 @@ Status QuorumMember::AppendVotersBatch(const raft::AppendVoters& change, raft::E
 Status QuorumMember::AppendFetched(Fetched* fetched, raft::Effects* more) {
   if (fetched->records.empty()) return OkStatus();
   const Offset before = store_.end_offset();
-  kafka::BatchCursor cursor(fetched->records);
-  const std::optional<kafka::RecordBatchView> first = cursor.Next();
-  if (!first || first->base_offset() != before) {
-    fetched->malformed = true;
-    return OkStatus();
-  }
+  const StatusOr<std::string_view> records =
+      CheckFetchedBatches(fetched->records, store_.End(), raft_->epoch());
   const int64_t now_ms = options_.clock->WallTimeMs();
-  Status status = store_.log().MaybeRoll(now_ms);
-  if (status.ok()) status = store_.log().AppendReplicated(fetched->records, now_ms).status();
+  Status status;
+  if (!records.ok()) status = MakeStatus(StatusCode::kInvalidArgument, "{}", Message(records.status()));
+  if (status.ok()) status = store_.log().MaybeRoll(now_ms);
+  if (status.ok()) status = store_.log().AppendReplicated(*records, now_ms).status();
   if (!status.ok()) {
     fetched->malformed = true;
     // Broken on the way, or there is no room: neither says that our disk is broken.
@@ -111,7 +110,7 @@ Status QuorumMember::AppendFetched(Fetched* fetched, raft::Effects* more) {
     }
     return OkStatus();
   }
-  kafka::BatchCursor batches(fetched->records);
+  kafka::BatchCursor batches(*records);
   while (const std::optional<kafka::RecordBatchView> batch = batches.Next()) {
     if (batch->is_control()) DOHLE_RETURN_IF_ERROR(NoteControlRecords(*batch, more));
   }
@@ -151,6 +150,34 @@ env::Task<Status> QuorumMember::RestartBehind(LogReplay replay) {
   raft::Effects effects = Step(raft::Truncated{store_.End()});
   Append(Step(VotersSince(kNoOffset)), &effects);
   co_return co_await Perform(std::move(effects));
+}
+
+env::Task<void> QuorumMember::FinishRepairIfCaughtUp() {
+  // Once the leader has accepted a fetch position, it no longer counts what this node acknowledged earlier.
+  const std::optional<Offset> committed = CommittedInLane();
+  if (!committed || !told_ || !told_->position_accepted || raft_->high_watermark() < *committed) co_return;
+  absl::AnyInvocable<Status()> finish = [this] { return repair_.Finish(); };
+  const Status finished = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(finish));
+  if (finished.ok()) {
+    (void)co_await Perform(Step(VotersSince(control_.latest_offset())));
+  } else if (MayPass(finished)) {
+    TellNoRoom(finished);
+  } else {
+    Fail(finished);
+  }
+}
+
+env::Task<void> QuorumMember::RecordCommittedOffset() {
+  if (failed_) co_return;
+  const auto voters = static_cast<int64_t>(raft_->voters().voters.size());
+  const LogRepair::Checkpoint checkpoint{std::min(raft_->high_watermark(), store_.log().recovery_point()),
+                                         voters, voters - (raft_->is_voter() ? 1 : 0)};
+  absl::AnyInvocable<Status()> record = [this, checkpoint] { return repair_.Record(checkpoint); };
+  const Status recorded = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(record));
+  // The previous value remains valid, so a failure only makes the next check less thorough.
+  if (!recorded.ok()) {
+    log::Warning(kModule, "Cannot record the committed offset of the metadata log: {}", Message(recorded));
+  }
 }
 
 }  // namespace dohle::metadata

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/metadata/endpoint_limits.h"
+
 namespace dohle::metadata {
 namespace {
 
@@ -12,6 +14,7 @@ using raft::RaftError;
 
 constexpr int16_t kFetchWithEndpoints = 17;
 constexpr int32_t kAdditionTimeoutMs = 30'000;
+constexpr size_t kMaxSuccessors = 1000;
 
 constexpr std::pair<RaftError, ErrorCode> kErrors[] = {
     {RaftError::kNone, ErrorCode::kNone},
@@ -81,6 +84,7 @@ raft::KnownLeader LeaderFrom(int32_t id, int32_t epoch, const Response& response
   raft::KnownLeader leader{NodeId(id < 0 ? -1 : id), LeaderEpoch(epoch), {}};
   for (const auto& node : response.node_endpoints) {
     if (node.node_id != id || node.port <= 0 || node.port > 65535) continue;
+    if (node.host.size() > kMaxEndpointNameBytes || leader.endpoints.size() == kMaxListeners) continue;
     leader.endpoints.push_back(
         {names.listener, std::string(node.host.view()), static_cast<uint16_t>(node.port)});
   }
@@ -94,6 +98,7 @@ std::optional<raft::ReplicaKey> VoterFrom(int32_t id, const DirectoryId& directo
 
 template <typename Request>
 std::optional<raft::Voter> NewVoter(const Request& request, const QuorumNames& names) {
+  if (!AreValidListeners(request.listeners)) return std::nullopt;
   raft::Voter voter;
   voter.key = {NodeId(request.voter_id), request.voter_directory_id};
   voter.endpoints = EndpointsFrom(request.listeners);
@@ -198,7 +203,7 @@ kafka::BeginQuorumEpochRequest ToWire(const raft::BeginQuorumEpochRequest& reque
 
 std::optional<raft::BeginQuorumEpochRequest> FromWire(const kafka::BeginQuorumEpochRequest& request) {
   const auto* partition = OnlyPartition(request);
-  if (partition == nullptr) return std::nullopt;
+  if (partition == nullptr || !AreValidListeners(request.leader_endpoints)) return std::nullopt;
   raft::BeginQuorumEpochRequest out;
   out.leader = {NodeId(partition->leader_id), LeaderEpoch(partition->leader_epoch),
                 EndpointsFrom(request.leader_endpoints)};
@@ -224,7 +229,11 @@ kafka::EndQuorumEpochRequest ToWire(const raft::EndQuorumEpochRequest& request, 
 
 std::optional<raft::EndQuorumEpochRequest> FromWire(const kafka::EndQuorumEpochRequest& request) {
   const auto* partition = OnlyPartition(request);
-  if (partition == nullptr) return std::nullopt;
+  if (partition == nullptr || !AreValidListeners(request.leader_endpoints)) return std::nullopt;
+  if (partition->preferred_candidates.size() > kMaxSuccessors ||
+      partition->preferred_successors.size() > kMaxSuccessors) {
+    return std::nullopt;
+  }
   raft::EndQuorumEpochRequest out;
   out.leader = NodeId(partition->leader_id);
   out.epoch = LeaderEpoch(partition->leader_epoch);
@@ -300,7 +309,7 @@ std::optional<raft::FetchRequest> FromWire(const kafka::FetchRequest& request) {
   }
   raft::FetchRequest out;
   const int32_t id = request.replica_id >= 0 ? request.replica_id : request.replica_state.replica_id;
-  out.replica = {NodeId(id), partition.replica_directory_id};
+  out.replica = {NodeId(std::max(id, -1)), partition.replica_directory_id};
   out.current_leader_epoch = LeaderEpoch(partition.current_leader_epoch);
   out.fetch_offset = Offset(partition.fetch_offset);
   out.last_fetched_epoch = LeaderEpoch(partition.last_fetched_epoch);

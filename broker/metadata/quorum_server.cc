@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/metadata/batch_checks.h"
 #include "lib/base/log.h"
 #include "lib/env/blocking_pool.h"
 
@@ -13,6 +14,8 @@ using kafka::ErrorCode;
 using raft::RaftError;
 
 constexpr int32_t kMaxFetchBytes = 8 << 20;
+// Members of the quorum ask for less than a second. A waiting request costs time whenever the log changes.
+constexpr int32_t kMaxFetchWaitMs = 10'000;
 
 int16_t Code(ErrorCode code) { return static_cast<int16_t>(code); }
 
@@ -39,7 +42,8 @@ env::Task<kafka::VoteResponse> QuorumServer::Vote(const kafka::VoteRequest& requ
   const std::optional<raft::VoteRequest> asked = FromWire(request);
   if (!asked) co_return Refused<Response>(ErrorCode::kInvalidRequest);
   const env::LaneGuard in_lane = co_await member_.lane().Enter();
-  if (ended()) co_return Refused<Response>(ErrorCode::kBrokerNotAvailable);
+  // A node that is repairing its log cannot judge whether the candidate has all committed records.
+  if (ended() || member_.repair().in_progress()) co_return Refused<Response>(ErrorCode::kBrokerNotAvailable);
   raft::Answered<raft::VoteResponse> answered = member_.raft().Vote(*asked, member_.NowMs());
   const Status performed = co_await member_.Perform(std::move(answered.effects));
   if (!performed.ok()) co_return Refused<Response>(ErrorCode::kUnknownServerError);
@@ -89,7 +93,7 @@ env::Task<kafka::FetchResponse> QuorumServer::Fetch(const kafka::FetchRequest& r
   const std::optional<raft::FetchRequest> asked = FromWire(request);
   if (!asked) co_return Refused<Response>(ErrorCode::kInvalidRequest);
   const env::MonotonicTime deadline =
-      member_.options().clock->Now() + absl::Milliseconds(request.max_wait_ms);
+      member_.options().clock->Now() + absl::Milliseconds(std::min(request.max_wait_ms, kMaxFetchWaitMs));
   FetchOutcome outcome;
   for (;;) {
     const absl::Duration left = deadline - member_.options().clock->Now();
@@ -127,12 +131,20 @@ env::Task<QuorumServer::FetchOutcome> QuorumServer::TryFetch(const kafka::FetchR
         std::clamp(std::min(request.max_bytes, partition.partition_max_bytes), 1, kMaxFetchBytes);
     StatusOr<std::string> records =
         member_.store().ReadBytes(asked.fetch_offset, end, static_cast<uint64_t>(max_bytes));
-    if (records.ok()) {
+    const Status intact = records.ok() ? CheckChecksums(*records) : records.status();
+    if (intact.ok()) {
       outcome.records = *std::move(records);
-    } else {
-      log::Error("metadata", "can't read the metadata log at offset {}: {}", asked.fetch_offset.value(),
-                 Message(records.status()));
-      decision.error = RaftError::kUnknownServerError;
+      co_return outcome;
+    }
+    log::Error(
+        "metadata",
+        "Cannot read the metadata log at offset {}: {}. If the log is damaged and the other voters are "
+        "healthy, restart this node to repair it.",
+        asked.fetch_offset.value(), Message(intact));
+    decision.error = RaftError::kUnknownServerError;
+    // A follower that needs damaged records can only get them from another leader.
+    if (records.ok() && member_.raft().voters().voters.size() > 1) {
+      (void)co_await member_.Perform(member_.Step(raft::StepDown{}));
     }
     co_return outcome;
   }

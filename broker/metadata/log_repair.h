@@ -1,0 +1,62 @@
+// LogRepair finds damage in the metadata log or its newest snapshot at start-up, and prepares the directory
+// for a repair from the other members of the quorum.
+//
+// A damaged batch looks like the incomplete write that a power cut leaves, and the storage layer cuts the log
+// there. To distinguish them, a controller records in the file `committed-offset` how much of its log is both
+// committed and synced. Any defect below that offset is damage.
+//
+// A repair moves the files to the subdirectory `damaged`, so that the node starts with an empty log and
+// fetches everything again. A controller has then lost records that it acknowledged, and its vote could elect
+// a leader that lacks them. It must not take part in elections until it has caught up with a leader. The file
+// `repair-in-progress` preserves this state across restarts.
+//
+// The class is not thread-safe. All methods except in_progress() block on the disk.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "broker/metadata/metadata_log.h"
+
+namespace dohle::metadata {
+
+class LogRepair {
+ public:
+  // Holds the content of the file `committed-offset`.
+  struct Checkpoint {
+    Offset committed_offset{0};  // All records below this offset are committed and synced.
+    int64_t voters = 0;          // The value is 0 if the voters are unknown.
+    int64_t other_voters = 0;    // This count excludes the local node.
+  };
+
+  // `options` must outlive this object.
+  explicit LogRepair(const MetadataLogOptions& options);
+
+  // Verifies the stored files and starts a repair if necessary. Call it before the log is opened. Returns
+  // kDataLoss, with instructions for the administrator, if there is damage and the other voters cannot elect
+  // a leader without this node. No file is changed in that case.
+  Status CheckAndPrepare();
+
+  // Returns whether this node must stay out of elections.
+  bool in_progress() const { return in_progress_; }
+  // Ends the repair. The node must have synced all records that the current leader reported as committed.
+  Status Finish();
+
+  // Stores `checkpoint`, unless this node is only a broker or the offset has not advanced.
+  Status Record(const Checkpoint& checkpoint);
+
+ private:
+  std::string PathOf(std::string_view name) const;
+  Status ReadCheckpoint();
+  // Returns a description of the first damage, or an empty string.
+  StatusOr<std::string> FindDamage() const;
+  bool CanFetchAgain() const;
+  Status SetFilesAside();
+
+  const MetadataLogOptions& options_;
+  const std::string directory_;
+  Checkpoint checkpoint_;
+  bool in_progress_ = false;
+};
+
+}  // namespace dohle::metadata
