@@ -1,6 +1,8 @@
 #include "broker/controller/alter_partition.h"
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
 #include "broker/controller/brokers.h"
 #include "broker/controller/partition_change.h"
@@ -19,6 +21,7 @@ using PartitionResult = kafka::AlterPartitionResponse::PartitionData;
 
 constexpr int32_t kNoLeaderChange = -2;
 constexpr BrokerEpoch kAnyEpoch{-1};
+constexpr size_t kMaxLoggedRefusals = 20;  // The limit applies to each request.
 
 struct IsrMember {
   NodeId id;
@@ -45,6 +48,7 @@ Replicas Ids(const std::vector<IsrMember>& isr) {
 
 // Replicas of the partition, none of them twice.
 bool IsPossibleIsr(const PartitionRegistration& partition, Replicas isr) {
+  if (isr.size() > partition.replicas.size()) return false;
   std::sort(isr.begin(), isr.end());
   return std::adjacent_find(isr.begin(), isr.end()) == isr.end() &&
          std::all_of(isr.begin(), isr.end(), [&](NodeId id) { return partition.HasReplica(id); });
@@ -142,9 +146,16 @@ class PartitionAlteration {
     result.partition_index = data.partition_index;
     const std::vector<IsrMember> isr = WantedIsr(data, version_);
     const PartitionRegistration* partition = topic.Partition(PartitionIndex(data.partition_index));
-    if (const Refusal refusal = Check(partition, data, isr); refusal.code != ErrorCode::kNone) {
-      log::Info("controller", "refused AlterPartition of broker {} for {}-{}: {}", broker_.value(),
-                topic.name, data.partition_index, refusal.why);
+    Refusal refusal = Check(partition, data, isr);
+    // A second change would be based on a partition epoch that the first change has made stale.
+    if (refusal.code == ErrorCode::kNone && !altered_.emplace(topic.id, data.partition_index).second) {
+      refusal = {ErrorCode::kInvalidRequest, "the request names the partition more than once"};
+    }
+    if (refusal.code != ErrorCode::kNone) {
+      if (++refusals_ <= kMaxLoggedRefusals) {
+        log::Info("controller", "refused AlterPartition of broker {} for {}-{}: {}", broker_.value(),
+                  topic.name, data.partition_index, refusal.why);
+      }
       result.error_code = kafka::ToCode(refusal.code);
       return result;
     }
@@ -199,6 +210,8 @@ class PartitionAlteration {
   const NodeId broker_;
   const int16_t version_;
   RecordList records_;
+  std::set<std::pair<TopicId, int32_t>> altered_;
+  size_t refusals_ = 0;
 };
 
 }  // namespace

@@ -28,4 +28,12 @@ ApiError::ApiError(ErrorCode error) : code(error) {
   if (const std::string_view standard = StandardMessage(error); !standard.empty()) message = standard;
 }
 
+std::string FitErrorMessage(std::string_view message) {
+  if (message.size() <= INT16_MAX) return std::string(message);
+  size_t size = INT16_MAX;
+  // The cut must not split a UTF-8 character.
+  while (size > 0 && (static_cast<unsigned char>(message[size]) & 0xC0) == 0x80) --size;
+  return std::string(message.substr(0, size));
+}
+
 }  // namespace dohle::controller

@@ -26,12 +26,16 @@ struct ApiError {
   friend bool operator==(const ApiError&, const ApiError&) = default;
 };
 
+// Returns as much of `message` as fits into a string of the protocol. A message can exceed that size when it
+// quotes a name or a value from the request.
+std::string FitErrorMessage(std::string_view message);
+
 // Puts `error` into the fields of a response or of a part of one.
 template <typename Result>
 void SetError(const ApiError& error, Result* result) {
   result->error_code = kafka::ToCode(error.code);
   if (error.message.has_value()) {
-    result->error_message = kafka::Text(std::string(*error.message));
+    result->error_message = kafka::Text(FitErrorMessage(*error.message));
   } else {
     result->error_message.reset();
   }

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "broker/controller/elections.h"
+#include "broker/controller/request_limits.h"
 #include "broker/controller/restart_permits.h"
 #include "broker/controller/rules.h"
 #include "broker/metadata/format.h"
@@ -20,6 +21,7 @@ using metadata::SupportedFeatures;
 constexpr int16_t kDirectoryAssignment = 17;     // 3.7-IV2
 constexpr int16_t kControllerRegistration = 15;  // 3.7-IV0
 constexpr int16_t kCordonedLogDirs = 30;         // 4.3-IV0
+constexpr size_t kMaxLoggedClusterIdBytes = 100;
 
 bool IsReserved(const DirectoryId& id) {
   // The first hundred ids have meanings of their own (KIP-858).
@@ -85,7 +87,12 @@ ApiError CheckRegistration(const DecisionContext& context, const BrokerHeartbeat
   if (request.cluster_id.view() != context.config.cluster_id) {
     return ApiError(ErrorCode::kInconsistentClusterId,
                     fmt::format("Expected cluster ID {}, but got cluster ID {}", context.config.cluster_id,
-                                request.cluster_id.view()));
+                                request.cluster_id.view().substr(0, kMaxLoggedClusterIdBytes)));
+  }
+  DOHLE_RETURN_IF_API_ERROR(CheckLimits(request));
+  if (existing == nullptr && context.image.cluster.brokers.size() >= kMaxRegisteredNodes) {
+    return ApiError(ErrorCode::kInvalidRegistration,
+                    "Too many brokers are registered. Unregister the brokers that no longer exist.");
   }
   if (existing != nullptr && existing->incarnation_id != request.incarnation_id &&
       !IsRestartOfOurs(context, request, *existing) &&
@@ -226,6 +233,19 @@ void AppendCordonedDirectories(const BrokerRegistration& broker, const std::vect
   records->push_back({std::move(record), 3});
 }
 
+ErrorCode CheckHeartbeat(const DecisionContext& context, const kafka::BrokerHeartbeatRequest& request) {
+  const ApiError stale =
+      CheckBrokerEpoch(context.image, NodeId(request.broker_id), BrokerEpoch(request.broker_epoch));
+  if (!stale.ok()) return stale.code;
+  if (request.offline_log_dirs.size() > kMaxLogDirectories ||
+      (request.cordoned_log_dirs.has_value() && request.cordoned_log_dirs->size() > kMaxLogDirectories)) {
+    return ErrorCode::kInvalidRequest;
+  }
+  // A broker that has really read beyond the end of this log has fetched from a newer controller.
+  if (Offset(request.current_metadata_offset) > context.next_offset) return ErrorCode::kNotController;
+  return ErrorCode::kNone;
+}
+
 void AppendTransition(const DecisionContext& context, const BrokerRegistration& broker, State next,
                       HeartbeatDecision* decision) {
   // In controlled shutdown it goes on until the last leader has moved.
@@ -356,9 +376,8 @@ HeartbeatDecision DecideHeartbeat(const DecisionContext& context, const BrokerHe
                                   Offset registration_offset, const kafka::BrokerHeartbeatRequest& request) {
   HeartbeatDecision decision;
   const NodeId id(request.broker_id);
-  const ApiError stale = CheckBrokerEpoch(context.image, id, BrokerEpoch(request.broker_epoch));
-  if (!stale.ok()) {
-    decision.response.error_code = kafka::ToCode(stale.code);
+  if (const ErrorCode error = CheckHeartbeat(context, request); error != ErrorCode::kNone) {
+    decision.response.error_code = kafka::ToCode(error);
     return decision;
   }
   const BrokerRegistration& broker = *context.image.cluster.Broker(id);

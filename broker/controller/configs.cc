@@ -4,7 +4,9 @@
 #include <charconv>
 #include <map>
 #include <set>
+#include <utility>
 
+#include "broker/controller/request_limits.h"
 #include "broker/controller/restart_permits.h"
 #include "lib/base/text_list.h"
 
@@ -180,12 +182,36 @@ void Respond(const Resource& resource, const ApiError& error, Response* response
   SetError(error, &result);
 }
 
+// Bounds the work that one request causes. It also charges resources that turn out to be invalid or
+// unchanged.
+class AlterationBudget {
+ public:
+  // Returns whether the request may still alter `configs` settings of `resource`.
+  bool Take(const ConfigResource& resource, size_t configs) {
+    // Every record repeats the name of its resource.
+    const size_t name_bytes = configs * resource.name.size();
+    const size_t brokers = resource.type == ConfigResourceType::kBroker ? 1 : 0;
+    if (resources_ == 0 || brokers > brokers_ || name_bytes > name_bytes_) return false;
+    --resources_;
+    brokers_ -= brokers;
+    name_bytes_ -= name_bytes;
+    return true;
+  }
+
+ private:
+  size_t resources_ = kMaxRecordsPerRequest;
+  size_t brokers_ = 1'000;  // Validating a broker is expensive, because it covers the whole configuration.
+  size_t name_bytes_ = kMaxBatchBytes;
+};
+
 // Runs `alter(resource, records)` for each well-named resource.
 template <typename Response, typename Request, typename Alter>
 Decision<Response> ForEachResource(const DecisionContext& context, const Request& request, Alter&& alter) {
   Decision<Response> decision;
   const std::map<ConfigResource, int> times = CountResources(request);
   std::set<ConfigResource> refused;
+  AlterationBudget budget;
+  bool has_permit = false;
   for (const auto& resource : request.resources) {
     const ConfigResource named{static_cast<ConfigResourceType>(resource.resource_type),
                                std::string(resource.resource_name.view())};
@@ -194,9 +220,13 @@ Decision<Response> ForEachResource(const DecisionContext& context, const Request
       continue;
     }
     RecordList records;
-    ApiError error = alter(resource, named, &records);
+    const bool affordable =
+        resource.configs.size() <= kMaxRecordsPerRequest && budget.Take(named, resource.configs.size());
+    ApiError error = affordable ? alter(resource, named, &records) : TooManyRecords();
+    if (error.ok() && decision.records.size() + records.size() > kMaxRecordsPerRequest)
+      error = TooManyRecords();
     // Each must see the one before.
-    if (error.ok() && AsksForPermit(records) && AsksForPermit(decision.records))
+    if (error.ok() && AsksForPermit(records) && std::exchange(has_permit, true))
       error = ApiError(ErrorCode::kInvalidRequest, "One restart permit at a time can be asked for.");
     if (error.ok()) std::move(records.begin(), records.end(), std::back_inserter(decision.records));
     Respond(resource, error, &decision.response);

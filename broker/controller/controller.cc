@@ -10,8 +10,11 @@
 #include "broker/controller/elections.h"
 #include "broker/controller/features.h"
 #include "broker/controller/reassignments.h"
+#include "broker/controller/request_limits.h"
 #include "broker/controller/restart_permits.h"
 #include "broker/controller/topics.h"
+#include "broker/metadata/delta.h"
+#include "lib/base/log.h"
 #include "lib/kafka/messages/allocate_producer_ids_request.h"
 #include "lib/kafka/messages/allocate_producer_ids_response.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_request.h"
@@ -26,6 +29,11 @@ namespace dohle::controller {
 namespace {
 
 constexpr int64_t kProducerIdBlock = 1000;
+// A batch needs at most these bytes in addition to the values of its records.
+constexpr size_t kBatchOverheadBytes = 61;
+constexpr size_t kRecordOverheadBytes = 16;
+// A client request with at most this many records is committed together with the requests after it.
+constexpr size_t kMaxPipelinedRecords = 100;
 constexpr std::string_view kUncleanElection = "unclean.leader.election.enable";
 
 bool SetsUncleanElection(const RecordList& records) {
@@ -69,9 +77,32 @@ std::vector<VoterState> VotersOf(const ControllerState& state) {
   return voters;
 }
 
+// Does the same as Run() for the request of a client, which has `elements` array elements.
+template <typename Response>
+env::Task<StatusOr<Response>> RunForClient(ControllerState* state, size_t elements,
+                                           ResponseDecision<Response> decide) {
+  if (elements > kMaxRequestElements) {
+    co_return MakeStatus(
+        StatusCode::kInvalidArgument,
+        "The request is too large. It can have {} elements, and long values count as several. Split it.",
+        kMaxRequestElements);
+  }
+  ClientRequestQueue::Ticket ticket(state->client_requests);
+  (void)co_await ticket.WaitForTurn();
+  ResponseDecision<Response> in_turn = [&ticket, &decide](const DecisionContext& context) {
+    Decision<Response> decision = decide(context);
+    // A heartbeat's response waits until all earlier records are published, so large changes must not pile
+    // up.
+    if (decision.records.size() <= kMaxPipelinedRecords) ticket.Release();
+    return decision;
+  };
+  co_return co_await Run<Response>(state, std::move(in_turn));
+}
+
 // What changed may allow elections that weren't possible before.
 template <typename Response>
-env::Task<StatusOr<Response>> RunThenElect(ControllerState* state, ResponseDecision<Response> decide) {
+env::Task<StatusOr<Response>> RunThenElect(ControllerState* state, size_t elements,
+                                           ResponseDecision<Response> decide) {
   auto elect = std::make_shared<bool>(false);
   ResponseDecision<Response> watched = [elect,
                                         decide = std::move(decide)](const DecisionContext& context) mutable {
@@ -79,7 +110,7 @@ env::Task<StatusOr<Response>> RunThenElect(ControllerState* state, ResponseDecis
     *elect = SetsUncleanElection(decision.records);
     return decision;
   };
-  StatusOr<Response> response = co_await Run<Response>(state, std::move(watched));
+  StatusOr<Response> response = co_await RunForClient<Response>(state, elements, std::move(watched));
   if (response.ok() && *elect) co_await ElectNow(state);
   co_return response;
 }
@@ -89,15 +120,30 @@ env::Task<StatusOr<Response>> RunThenElect(ControllerState* state, ResponseDecis
 StatusOr<metadata::EncodedRecords> EncodeRecords(const RecordList& records) {
   metadata::EncodedRecords encoded;
   encoded.reserve(records.size());
-  size_t bytes = 0;
+  size_t bytes = kBatchOverheadBytes;
   for (const VersionedRecord& record : records) {
     encoded.push_back(kafka::EncodeMetadataRecord(record.record, record.version));
-    bytes += encoded.back().size();
+    bytes += encoded.back().size() + kRecordOverheadBytes;
+    if (bytes > kMaxBatchBytes) {
+      return MakeStatus(StatusCode::kInvalidArgument,
+                        "The request would write more than {} bytes of metadata. Split it.", kMaxBatchBytes);
+    }
   }
-  if (bytes <= kMaxBatchBytes) return encoded;
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "{} bytes of metadata at once are more than the {} that are possible", bytes,
-                    kMaxBatchBytes);
+  return encoded;
+}
+
+Status CheckReplayable(const MetadataImage& image, const metadata::EncodedRecords& records) {
+  if (records.empty()) return OkStatus();
+  metadata::MetadataDelta trial(std::make_shared<const MetadataImage>(image));
+  trial.MarkEverything();
+  for (const std::string& record : records) {
+    const Status replayed = trial.Replay(std::string_view(record));
+    if (replayed.ok()) continue;
+    log::Error("controller", "Refused to write a metadata record that could not be loaded again: {}",
+               Message(replayed));
+    return MakeStatus(StatusCode::kInternal, "The change cannot be stored in the metadata log.");
+  }
+  return OkStatus();
 }
 
 Controller::Controller(ControllerConfig config, metadata::MetadataLog& log, const ConfigValidator& validator,
@@ -109,27 +155,27 @@ Controller::~Controller() = default;
 
 env::Task<StatusOr<kafka::CreateTopicsResponse>> Controller::CreateTopics(
     const kafka::CreateTopicsRequest& request) {
-  return Run<kafka::CreateTopicsResponse>(state_.get(), [&request](const DecisionContext& context) {
-    return controller::CreateTopics(context, request);
-  });
+  return RunForClient<kafka::CreateTopicsResponse>(
+      state_.get(), CountElements(request),
+      [&request](const DecisionContext& context) { return controller::CreateTopics(context, request); });
 }
 env::Task<StatusOr<kafka::DeleteTopicsResponse>> Controller::DeleteTopics(
     const kafka::DeleteTopicsRequest& request) {
-  return Run<kafka::DeleteTopicsResponse>(state_.get(), [&request](const DecisionContext& context) {
-    return controller::DeleteTopics(context, request);
-  });
+  return RunForClient<kafka::DeleteTopicsResponse>(
+      state_.get(), CountElements(request),
+      [&request](const DecisionContext& context) { return controller::DeleteTopics(context, request); });
 }
 env::Task<StatusOr<kafka::CreatePartitionsResponse>> Controller::CreatePartitions(
     const kafka::CreatePartitionsRequest& request) {
-  return Run<kafka::CreatePartitionsResponse>(state_.get(), [&request](const DecisionContext& context) {
-    return controller::CreatePartitions(context, request);
-  });
+  return RunForClient<kafka::CreatePartitionsResponse>(
+      state_.get(), CountElements(request),
+      [&request](const DecisionContext& context) { return controller::CreatePartitions(context, request); });
 }
 env::Task<StatusOr<kafka::ElectLeadersResponse>> Controller::ElectLeaders(
     const kafka::ElectLeadersRequest& request) {
-  return Run<kafka::ElectLeadersResponse>(state_.get(), [&request](const DecisionContext& context) {
-    return controller::ElectLeaders(context, request);
-  });
+  return RunForClient<kafka::ElectLeadersResponse>(
+      state_.get(), CountElements(request),
+      [&request](const DecisionContext& context) { return controller::ElectLeaders(context, request); });
 }
 
 // ---- configs and features
@@ -137,7 +183,8 @@ env::Task<StatusOr<kafka::ElectLeadersResponse>> Controller::ElectLeaders(
 env::Task<StatusOr<kafka::IncrementalAlterConfigsResponse>> Controller::IncrementalAlterConfigs(
     const kafka::IncrementalAlterConfigsRequest& request) {
   return RunThenElect<kafka::IncrementalAlterConfigsResponse>(
-      state_.get(), [&request, voters = VotersOf(*state_)](const DecisionContext& context) {
+      state_.get(), CountElements(request),
+      [&request, voters = VotersOf(*state_)](const DecisionContext& context) {
         DecisionContext with_voters = context;
         with_voters.voters = voters;
         return controller::IncrementalAlterConfigs(with_voters, request);
@@ -145,9 +192,9 @@ env::Task<StatusOr<kafka::IncrementalAlterConfigsResponse>> Controller::Incremen
 }
 env::Task<StatusOr<kafka::AlterConfigsResponse>> Controller::AlterConfigs(
     const kafka::AlterConfigsRequest& request) {
-  return RunThenElect<kafka::AlterConfigsResponse>(state_.get(), [&request](const DecisionContext& context) {
-    return controller::AlterConfigs(context, request);
-  });
+  return RunThenElect<kafka::AlterConfigsResponse>(
+      state_.get(), CountElements(request),
+      [&request](const DecisionContext& context) { return controller::AlterConfigs(context, request); });
 }
 env::Task<StatusOr<kafka::UpdateFeaturesResponse>> Controller::UpdateFeatures(
     const kafka::UpdateFeaturesRequest& request, int16_t version) {
@@ -164,7 +211,8 @@ env::Task<StatusOr<kafka::UpdateFeaturesResponse>> Controller::UpdateFeatures(
       [&request, version, voters = std::move(voters)](const DecisionContext& context) {
         return controller::UpdateFeatures(context, request, version, voters);
       };
-  auto response = co_await Run<kafka::UpdateFeaturesResponse>(state_.get(), std::move(decide));
+  auto response = co_await RunForClient<kafka::UpdateFeaturesResponse>(
+      state_.get(), request.feature_updates.size(), std::move(decide));
   if (!raise || request.validate_only || !response.ok() || response->error_code != 0) co_return response;
   raised = co_await state_->log.RaiseKraftVersion(*raise, /*validate_only=*/false);
   if (absl::IsUnavailable(raised)) co_return raised;
@@ -183,15 +231,15 @@ env::Task<StatusOr<kafka::AlterPartitionResponse>> Controller::AlterPartition(
 }
 env::Task<StatusOr<kafka::AlterPartitionReassignmentsResponse>> Controller::AlterPartitionReassignments(
     const kafka::AlterPartitionReassignmentsRequest& request) {
-  return Run<kafka::AlterPartitionReassignmentsResponse>(
-      state_.get(), [&request](const DecisionContext& context) {
+  return RunForClient<kafka::AlterPartitionReassignmentsResponse>(
+      state_.get(), CountElements(request), [&request](const DecisionContext& context) {
         return controller::AlterPartitionReassignments(context, request);
       });
 }
 env::Task<StatusOr<kafka::ListPartitionReassignmentsResponse>> Controller::ListPartitionReassignments(
     const kafka::ListPartitionReassignmentsRequest& request) {
-  return Run<kafka::ListPartitionReassignmentsResponse>(
-      state_.get(), [&request](const DecisionContext& context) {
+  return RunForClient<kafka::ListPartitionReassignmentsResponse>(
+      state_.get(), CountElements(request), [&request](const DecisionContext& context) {
         Decision<kafka::ListPartitionReassignmentsResponse> decision;
         decision.response = controller::ListPartitionReassignments(context.image, request);
         return decision;
@@ -261,7 +309,12 @@ env::Task<StatusOr<kafka::ControllerRegistrationResponse>> Controller::RegisterC
     const kafka::ControllerRegistrationRequest& request) {
   return Run<kafka::ControllerRegistrationResponse>(state_.get(), [&request](const DecisionContext& context) {
     Decision<kafka::ControllerRegistrationResponse> decision;
-    const ApiError error = controller::RegisterController(context, request, &decision.records);
+    const auto& registered = context.image.cluster.controllers;
+    ApiError error = CheckLimits(request);
+    if (registered.size() >= kMaxRegisteredNodes && !registered.Contains(NodeId(request.controller_id))) {
+      error = ApiError(ErrorCode::kInvalidRegistration, "Too many controllers are registered.");
+    }
+    if (error.ok()) error = controller::RegisterController(context, request, &decision.records);
     // As Apache: success has the empty message that is the field's default, not null.
     if (!error.ok()) SetError(error, &decision.response);
     return decision;
@@ -306,6 +359,12 @@ kafka::DescribeQuorumResponse Controller::DescribeQuorum(const kafka::DescribeQu
   using Response = kafka::DescribeQuorumResponse;
   const metadata::QuorumDescription quorum = state_->log.Describe();
   Response response;
+  if (CountElements(request) > kMaxRequestElements) {
+    SetError(ApiError(ErrorCode::kInvalidRequest, "The request has too many partitions."), &response);
+    return response;
+  }
+  // As in Apache Kafka, the quorum is described only if the request names nothing else.
+  const bool single = request.topics.size() == 1 && request.topics[0].partitions.size() == 1;
   bool known = true;
   const auto add = [](const raft::ReplicaProgress& progress, std::vector<Response::ReplicaState>* replicas) {
     Response::ReplicaState& replica = replicas->emplace_back();
@@ -321,7 +380,7 @@ kafka::DescribeQuorumResponse Controller::DescribeQuorum(const kafka::DescribeQu
     for (const auto& wanted : topic.partitions) {
       auto& partition = described.partitions.emplace_back();
       partition.partition_index = wanted.partition_index;
-      if (topic.topic_name.view() != "__cluster_metadata" || wanted.partition_index != 0) {
+      if (!single || topic.topic_name.view() != "__cluster_metadata" || wanted.partition_index != 0) {
         const ApiError unknown(ErrorCode::kUnknownTopicOrPartition);
         SetError(unknown, &partition);
         known = false;

@@ -8,6 +8,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "broker/controller/brokers.h"
+#include "broker/controller/client_request_queue.h"
 #include "broker/controller/controller.h"
 #include "broker/controller/decision.h"
 
@@ -41,6 +42,8 @@ class ControllerState {
   // and after Resign, none is.
   std::atomic<int32_t> active_epoch = kNotActive;
   std::atomic<int64_t> timed_out_sessions = 0;
+  // This queue is thread-safe and is used outside of the lane.
+  const std::shared_ptr<ClientRequestQueue> client_requests = std::make_shared<ClientRequestQueue>();
   BrokerHeartbeats heartbeats;
   std::map<NodeId, Offset> registration_offsets;  // where each broker's registration record stands
   // When these are due, by monotonic milliseconds.
@@ -50,6 +53,10 @@ class ControllerState {
 
 // Records as the log takes them. kInvalidArgument if they are too much for one batch.
 StatusOr<metadata::EncodedRecords> EncodeRecords(const RecordList& records);
+
+// Returns kInternal unless `records` can be decoded and applied to `image`. A record that fails this check
+// would stop every node that reads the log, at every start.
+Status CheckReplayable(const MetadataImage& image, const metadata::EncodedRecords& records);
 
 template <typename Response>
 using ResponseDecision = absl::AnyInvocable<Decision<Response>(const DecisionContext&)>;
@@ -72,7 +79,7 @@ struct DecisionStep {
     }
     Decision<Response> decision = decide(state->ContextOf(write));
     StatusOr<metadata::EncodedRecords> records = EncodeRecords(decision.records);
-    problem = records.status();
+    problem = records.ok() ? CheckReplayable(write.image, *records) : records.status();
     if (!problem.ok()) return {};
     response = std::move(decision.response);
     more = decision.more;

@@ -1,5 +1,8 @@
 #include "broker/controller/directories.h"
 
+#include <set>
+#include <utility>
+
 #include "broker/controller/brokers.h"
 #include "broker/controller/partition_change.h"
 
@@ -56,6 +59,7 @@ Decision<kafka::AssignReplicasToDirsResponse> AssignReplicasToDirs(
     decision.response.error_code = kafka::ToCode(error.code);
     return decision;
   }
+  std::set<std::pair<TopicId, int32_t>> changed;
   for (const auto& directory : request.directories) {
     auto& directory_result = decision.response.directories.emplace_back();
     directory_result.id = directory.id;
@@ -65,9 +69,17 @@ Decision<kafka::AssignReplicasToDirsResponse> AssignReplicasToDirs(
       for (const auto& partition : topic.partitions) {
         auto& result = topic_result.partitions.emplace_back();
         result.partition_index = partition.partition_index;
+        // All records are derived from the same image, so a partition can change only once.
+        if (changed.contains({topic.topic_id, partition.partition_index})) {
+          result.error_code = kafka::ToCode(ErrorCode::kInvalidRequest);
+          continue;
+        }
+        const size_t records_before = decision.records.size();
         result.error_code =
             kafka::ToCode(AssignOne(context, broker, directory.id, topic.topic_id,
                                     PartitionIndex(partition.partition_index), &decision.records));
+        if (decision.records.size() > records_before)
+          changed.emplace(topic.topic_id, partition.partition_index);
       }
     }
   }

@@ -1,8 +1,11 @@
 #include "broker/controller/elections.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 #include "broker/controller/partition_change.h"
+#include "broker/controller/request_limits.h"
 
 namespace dohle::controller {
 namespace {
@@ -104,6 +107,7 @@ Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& contex
   }
   const auto elect = [&](std::string_view topic, int32_t index, bool report_needless,
                          std::vector<kafka::ElectLeadersResponse::PartitionResult>* results) {
+    if (decision.records.size() > kMaxRecordsPerRequest) return;
     const ApiError error = ElectOne(context, topic, index, request.election_type, &decision.records);
     if (error.code == ErrorCode::kElectionNotNeeded && !report_needless) return;
     auto& result = results->emplace_back();
@@ -111,10 +115,15 @@ Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& contex
     SetError(error, &result);
   };
   if (request.topic_partitions.has_value()) {
+    std::map<std::string_view, std::set<int32_t>> requested;
     for (const auto& topic : *request.topic_partitions) {
       auto& result = decision.response.replica_election_results.emplace_back();
       result.topic = topic.topic;
-      for (const int32_t index : topic.partitions) elect(topic.topic, index, true, &result.partition_result);
+      const std::string name = AbbreviateTopicName(topic.topic.view());
+      std::set<int32_t>& indexes = requested[topic.topic.view()];
+      for (const int32_t index : topic.partitions) {
+        if (indexes.insert(index).second) elect(name, index, true, &result.partition_result);
+      }
     }
   } else {
     for (const auto& [id, topic] : context.image.topics.by_id) {
@@ -127,8 +136,7 @@ Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& contex
   }
   if (decision.records.size() > kMaxRecordsPerRequest) {
     decision = {};
-    const ApiError error(ErrorCode::kPolicyViolation, "Unable to perform excessively large batch operation.");
-    RefuseAll(request, error, &decision.response);
+    RefuseAll(request, TooManyRecords(), &decision.response);
   }
   return decision;
 }

@@ -1,7 +1,9 @@
 #include "broker/controller/features.h"
 
 #include <map>
+#include <set>
 
+#include "broker/controller/request_limits.h"
 #include "broker/metadata/format.h"
 
 namespace dohle::controller {
@@ -136,12 +138,31 @@ ApiError UpdateOne(const DecisionContext& context, const std::vector<NodeId>& vo
   return ApiError();
 }
 
+ApiError CheckFeatureNames(const kafka::UpdateFeaturesRequest& request) {
+  std::set<std::string_view> names;
+  for (const auto& update : request.feature_updates) {
+    if (update.feature.size() > kMaxFeatureNameBytes || !names.insert(update.feature.view()).second ||
+        names.size() > kMaxFeatures) {
+      return ApiError(
+          ErrorCode::kInvalidRequest,
+          fmt::format("A request can update at most {} features. Their names must differ and can have "
+                      "at most {} bytes.",
+                      kMaxFeatures, kMaxFeatureNameBytes));
+    }
+  }
+  return ApiError();
+}
+
 }  // namespace
 
 Decision<kafka::UpdateFeaturesResponse> UpdateFeatures(const DecisionContext& context,
                                                        const kafka::UpdateFeaturesRequest& request,
                                                        int16_t version, const std::vector<NodeId>& voters) {
   Decision<kafka::UpdateFeaturesResponse> decision;
+  if (const ApiError invalid = CheckFeatureNames(request); !invalid.ok()) {
+    SetError(invalid, &decision.response);
+    return decision;
+  }
   std::map<std::string, int16_t, std::less<>> proposed = context.image.features.finalized;
   for (const auto& update : request.feature_updates) {
     proposed[std::string(update.feature.view())] = update.max_version_level;

@@ -1,9 +1,12 @@
 #include "broker/controller/reassignments.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
+#include <utility>
 
 #include "broker/controller/partition_change.h"
+#include "broker/controller/request_limits.h"
 #include "broker/controller/topics.h"
 
 namespace dohle::controller {
@@ -133,9 +136,7 @@ ApiError AlterOne(const DecisionContext& context, bool allow_replication_factor_
   if (partition == nullptr) {
     return Unknown(fmt::format("Unable to find partition {}:{}.", topic_name, wanted.partition_index));
   }
-  if (records->size() >= kMaxRecordsPerRequest) {
-    return ApiError(ErrorCode::kPolicyViolation, "Unable to perform excessively large batch operation.");
-  }
+  if (records->size() >= kMaxRecordsPerRequest) return TooManyRecords();
   if (!wanted.replicas.has_value()) return Cancel(context, *topic, index, *partition, records);
   return Begin(context, *topic, index, *partition, *wanted.replicas, allow_replication_factor_change,
                records);
@@ -166,15 +167,23 @@ Decision<kafka::AlterPartitionReassignmentsResponse> AlterPartitionReassignments
   Decision<kafka::AlterPartitionReassignmentsResponse> decision;
   decision.response.error_message.reset();
   decision.response.allow_replication_factor_change = request.allow_replication_factor_change;
+  std::map<std::string_view, std::set<int32_t>> requested;
   for (const auto& topic : request.topics) {
     auto& answer = decision.response.responses.emplace_back();
     answer.name = topic.name;
+    const std::string name = AbbreviateTopicName(topic.name.view());
+    std::set<int32_t>& indexes = requested[topic.name.view()];
     for (const ReassignablePartition& wanted : topic.partitions) {
       auto& result = answer.partitions.emplace_back();
       result.partition_index = wanted.partition_index;
-      SetError(
-          AlterOne(context, request.allow_replication_factor_change, topic.name, wanted, &decision.records),
-          &result);
+      // All records are derived from the same image, so two changes of one partition would contradict each
+      // other.
+      if (!indexes.insert(wanted.partition_index).second) {
+        SetError(ApiError(ErrorCode::kInvalidRequest, "Duplicate partition."), &result);
+        continue;
+      }
+      SetError(AlterOne(context, request.allow_replication_factor_change, name, wanted, &decision.records),
+               &result);
     }
   }
   return decision;
@@ -185,12 +194,15 @@ kafka::ListPartitionReassignmentsResponse ListPartitionReassignments(
   kafka::ListPartitionReassignmentsResponse response;
   response.error_message.reset();
   if (request.topics.has_value()) {
+    std::set<std::pair<TopicId, int32_t>> listed;
     for (const auto& wanted : *request.topics) {
       const TopicImage* topic = image.topics.Find(wanted.name.view());
       if (topic == nullptr) continue;
       std::vector<Ongoing> ongoing;
       for (const int32_t index : wanted.partition_indexes) {
-        AppendOngoing(*topic, PartitionIndex(index), &ongoing);
+        const PartitionRegistration* partition = topic->Partition(PartitionIndex(index));
+        if (partition == nullptr || !IsReassigning(*partition)) continue;
+        if (listed.emplace(topic->id, index).second) AppendOngoing(*topic, PartitionIndex(index), &ongoing);
       }
       AppendTopic(*topic, std::move(ongoing), &response);
     }

@@ -6,6 +6,7 @@
 
 #include "broker/controller/configs.h"
 #include "broker/controller/placement.h"
+#include "broker/controller/request_limits.h"
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/topic_name.h"
 
@@ -66,31 +67,38 @@ class TopicCreation {
       const ApiError error = Create(topic, &decision.records, &result);
       SetError(error, &result);
       decision.response.topics.push_back(std::move(result));
+      if (decision.records.size() > kMaxRecordsPerRequest) return AllFail();
     }
     for (const std::string_view name : duplicates) Refuse(name, "Duplicate topic name.", &decision.response);
     if (seen.contains(kClusterMetadataTopic) && !duplicates.contains(kClusterMetadataTopic)) {
       Refuse(kClusterMetadataTopic, "Creation of internal topic __cluster_metadata is prohibited.",
              &decision.response);
     }
-    if (decision.records.size() > kMaxRecordsPerRequest) return AllFail();
     if (request_.validate_only) decision.records.clear();
     return decision;
   }
 
  private:
   bool TooManyPartitions(const std::set<std::string_view>& duplicates) const {
+    const auto brokers = static_cast<int64_t>(context_.image.cluster.brokers.size());
     int64_t partitions = 0;
+    int64_t replicas = 0;
     for (const CreatableTopic& topic : request_.topics) {
       if (duplicates.contains(topic.name)) continue;
       if (!topic.assignments.empty()) {
         partitions += static_cast<int64_t>(topic.assignments.size());
-      } else if (topic.num_partitions == -1) {
-        partitions += context_.config.default_num_partitions;
-      } else if (topic.num_partitions > 0) {
-        partitions += topic.num_partitions;
+        continue;
+      }
+      // An invalid topic counts as one partition, because it takes time to validate.
+      const int64_t count = std::max(
+          1, topic.num_partitions == -1 ? context_.config.default_num_partitions : topic.num_partitions);
+      partitions += count;
+      // A replication factor that exceeds the number of brokers gets an error of its own.
+      if (topic.replication_factor > 0 && topic.replication_factor <= brokers) {
+        replicas += count * topic.replication_factor;
       }
     }
-    return partitions > kMaxPartitionsPerRequest;
+    return partitions > kMaxPartitionsPerRequest || replicas > static_cast<int64_t>(kMaxReplicasPerRequest);
   }
   Decision<kafka::CreateTopicsResponse> AllFail() const {
     Decision<kafka::CreateTopicsResponse> decision;
@@ -151,6 +159,7 @@ class TopicCreation {
   }
 
   ApiError Configs(const CreatableTopic& topic, RecordList* records) const {
+    if (topic.configs.size() > kMaxRecordsPerRequest) return TooManyRecords();
     std::string nulls;
     std::vector<ConfigOperation> operations;
     for (const auto& config : topic.configs) {
@@ -259,8 +268,24 @@ ApiError WithoutMessage(ErrorCode code) {
   return error;
 }
 
+// Counts the partitions and replicas that the remaining topics of a CreatePartitions request may add.
+struct GrowthBudget {
+  size_t partitions = kMaxRecordsPerRequest;
+  size_t replicas = kMaxReplicasPerRequest;
+
+  ApiError Take(size_t new_partitions, size_t replication_factor) {
+    if (new_partitions > partitions || new_partitions * replication_factor > replicas) {
+      return ApiError(ErrorCode::kPolicyViolation, "Excessively large number of partitions per request.");
+    }
+    partitions -= new_partitions;
+    replicas -= new_partitions * replication_factor;
+    return ApiError();
+  }
+};
+
 ApiError Grow(const DecisionContext& context,
-              const kafka::CreatePartitionsRequest::CreatePartitionsTopic& wanted, RecordList* records) {
+              const kafka::CreatePartitionsRequest::CreatePartitionsTopic& wanted, GrowthBudget* budget,
+              RecordList* records) {
   const MetadataImage& image = context.image;
   const metadata::TopicImage* topic = image.topics.Find(wanted.name.view());
   if (topic == nullptr) return WithoutMessage(ErrorCode::kUnknownTopicOrPartition);
@@ -291,6 +316,7 @@ ApiError Grow(const DecisionContext& context,
         fmt::format("Invalid state: topic {} appears to have no partitions.", wanted.name.view()));
   }
   const size_t replication_factor = first->replicas.size();
+  DOHLE_RETURN_IF_API_ERROR(budget->Take(static_cast<size_t>(additional), replication_factor));
   Placement placement;
   if (wanted.assignments.has_value()) {
     for (size_t i = 0; i < wanted.assignments->size(); ++i) {
@@ -442,14 +468,11 @@ Decision<kafka::CreatePartitionsResponse> CreatePartitions(const DecisionContext
   for (const std::string_view name : duplicates) {
     respond(name, ApiError(ErrorCode::kInvalidRequest, "Duplicate topic name."));
   }
+  GrowthBudget budget;
   for (const auto& topic : request.topics) {
     if (duplicates.contains(topic.name)) continue;
     RecordList records;
-    ApiError error = Grow(context, topic, &records);
-    if (error.ok() && decision.records.size() + records.size() > kMaxRecordsPerRequest) {
-      error = ApiError(ErrorCode::kPolicyViolation, "Excessively large number of partitions per request.");
-      records.clear();
-    }
+    const ApiError error = Grow(context, topic, &budget, &records);
     if (error.ok()) std::move(records.begin(), records.end(), std::back_inserter(decision.records));
     respond(topic.name, error);
   }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 namespace dohle {
 
@@ -24,17 +25,19 @@ std::string_view Trimmed(std::string_view text) {
 
 std::string ListWith(std::string_view list, std::string_view items) {
   std::vector<std::string_view> parts = NonEmptyParts(list);
+  std::set<std::string_view> present(parts.begin(), parts.end());
   for (const std::string_view item : NonEmptyParts(items)) {
-    if (std::find(parts.begin(), parts.end(), item) == parts.end()) parts.push_back(item);
+    if (present.insert(item).second) parts.push_back(item);
   }
   return fmt::format("{}", fmt::join(parts, ","));
 }
 
 std::string ListWithout(std::string_view list, std::string_view items) {
-  std::vector<std::string_view> parts = NonEmptyParts(list);
-  for (const std::string_view item : NonEmptyParts(items)) {
-    const auto found = std::find(parts.begin(), parts.end(), item);
-    if (found != parts.end()) parts.erase(found);
+  const std::vector<std::string_view> item_list = NonEmptyParts(items);
+  std::multiset<std::string_view> to_remove(item_list.begin(), item_list.end());
+  std::vector<std::string_view> parts;
+  for (const std::string_view part : NonEmptyParts(list)) {
+    if (to_remove.extract(part).empty()) parts.push_back(part);
   }
   return fmt::format("{}", fmt::join(parts, ","));
 }
