@@ -77,6 +77,25 @@ bool SaysNotController(const Response& response) {
   return std::find(tally.others.begin(), tally.others.end(), not_controller) != tally.others.end();
 }
 
+bool IsOnBehalfOfClient(kafka::ApiKey key) {
+  return key == kafka::ApiKey::kEnvelope || key == kafka::ApiKey::kCreateTopics;
+}
+
+// Counts one waiting request for as long as it exists.
+class WaitingRequest {
+ public:
+  explicit WaitingRequest(std::shared_ptr<std::atomic<int>> count)
+      : count_(std::move(count)), position_(++*count_) {}
+  WaitingRequest(const WaitingRequest&) = delete;
+  ~WaitingRequest() { --*count_; }
+
+  bool admitted() const { return position_ <= kMaxWaitingClientRequests; }
+
+ private:
+  const std::shared_ptr<std::atomic<int>> count_;
+  const int position_;
+};
+
 bool MayPass(const Status& status) { return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status); }
 
 }  // namespace
@@ -107,11 +126,12 @@ void ControllerChannel::Settle(Link& link, Status status) {
   for (const auto& waiter : std::exchange(link.waiting, {})) waiter->Set(true);
 }
 
-void ControllerChannel::DropLink() {
-  const LinkPtr link = std::exchange(link_, nullptr);
-  if (link == nullptr) return;
-  Settle(*link, MakeStatus(StatusCode::kUnavailable, "the active controller has changed"));
-  if (link->connection != nullptr) link->connection->Close();
+void ControllerChannel::DropLinks() {
+  for (const LinkPtr& link : {std::exchange(node_link_, nullptr), std::exchange(client_link_, nullptr)}) {
+    if (link == nullptr) continue;
+    Settle(*link, MakeStatus(StatusCode::kUnavailable, "the active controller has changed"));
+    if (link->connection != nullptr) link->connection->Close();
+  }
 }
 
 env::Task<void> ControllerChannel::Open(LinkPtr link, env::Endpoint endpoint) {
@@ -142,18 +162,20 @@ env::Task<void> ControllerChannel::Open(LinkPtr link, env::Endpoint endpoint) {
 }
 
 env::Task<StatusOr<ControllerChannel::LinkPtr>> ControllerChannel::CurrentLink(
-    absl::Duration longest_silence) {
+    kafka::ApiKey key, absl::Duration longest_silence) {
   if (stopped_) co_return MakeStatus(StatusCode::kCancelled, "this node is stopping");
   std::optional<env::Endpoint> endpoint = LeaderEndpoint();
   if (!endpoint) co_return NoLeader();
-  const bool lost = link_ != nullptr && link_->settled &&
-                    (!link_->status.ok() || link_->connection == nullptr || link_->connection->closed());
-  if (lost) link_ = nullptr;
-  if (link_ == nullptr) {
-    link_ = std::make_shared<Link>();
-    env::Spawn(*env_.executors.front(), Open(link_, std::move(*endpoint)));
+  LinkPtr& current = IsOnBehalfOfClient(key) ? client_link_ : node_link_;
+  const bool lost =
+      current != nullptr && current->settled &&
+      (!current->status.ok() || current->connection == nullptr || current->connection->closed());
+  if (lost) current = nullptr;
+  if (current == nullptr) {
+    current = std::make_shared<Link>();
+    env::Spawn(*env_.executors.front(), Open(current, std::move(*endpoint)));
   }
-  const LinkPtr link = link_;
+  const LinkPtr link = current;
   if (link != nullptr && !link->settled) {
     auto opened = std::make_shared<env::OneShot<bool>>();
     link->waiting.push_back(opened);
@@ -166,7 +188,7 @@ env::Task<StatusOr<ControllerChannel::LinkPtr>> ControllerChannel::CurrentLink(
 
 env::Task<void> ControllerChannel::Exchange(AnyRequest request, absl::Duration longest_silence,
                                             std::shared_ptr<env::OneShot<StatusOr<RawResponse>>> done) {
-  StatusOr<LinkPtr> link = co_await CurrentLink(longest_silence);
+  StatusOr<LinkPtr> link = co_await CurrentLink(request.key(), longest_silence);
   if (!link.ok()) {
     done->Set(link.status());
     co_return;
@@ -201,6 +223,11 @@ env::Task<StatusOr<RawResponse>> ControllerChannel::CallRemotely(AnyRequest requ
 template <typename Response, typename Request>
 env::Task<StatusOr<Answer<Response>>> ControllerChannel::Call(const Request& request, absl::Duration patience,
                                                               absl::Duration longest_silence) {
+  std::optional<WaitingRequest> waiting;
+  if (IsOnBehalfOfClient(Request::kApiKey) && !waiting.emplace(waiting_client_requests_).admitted()) {
+    co_return MakeStatus(StatusCode::kResourceExhausted,
+                         "Too many requests are waiting for the active controller. Try again later.");
+  }
   const env::MonotonicTime give_up = env_.clock.Now() + patience;
   absl::Duration pause = kFirstPause;
   for (;;) {
@@ -233,7 +260,7 @@ env::Task<bool> ControllerChannel::WaitForChange(absl::Duration most) {
 }
 
 env::Task<void> ControllerChannel::OnLeaderChange(metadata::QuorumLeader leader) {
-  if (leader != leader_) DropLink();
+  if (leader != leader_) DropLinks();
   leader_ = std::move(leader);
   Wake();
   co_return;
@@ -243,7 +270,7 @@ void ControllerChannel::Wake() { change_.exchange(std::make_shared<env::StopSign
 
 void ControllerChannel::Stop() {
   stopped_ = true;
-  DropLink();
+  DropLinks();
   Wake();
 }
 

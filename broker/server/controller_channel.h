@@ -1,6 +1,9 @@
-// This node's way to the active controller: without any network if it is this node, else over one connection
-// to the leader of the metadata quorum, on one of its controller listeners. A new leader is taken up at once,
-// requests that were under way to the old one included.
+// ControllerChannel sends this node's requests to the active controller. It calls the controller directly if
+// that is this node, and otherwise connects to a controller listener of the leader of the metadata quorum.
+// When the leader changes, requests that are in progress move to the new leader at once.
+//
+// Requests on behalf of clients (Envelope and automatic topic creation) have a connection of their own.
+// Responses arrive in order, so a slow client request would otherwise delay heartbeats and ISR changes.
 //
 //   auto answer = co_await channel.Call<kafka::BrokerHeartbeatResponse>(request, absl::Seconds(5));
 //
@@ -31,6 +34,9 @@ class Controller;
 
 namespace dohle::server {
 
+// The largest number of requests on behalf of clients that may wait for the active controller.
+inline constexpr int kMaxWaitingClientRequests = 1000;
+
 struct ControllerChannelOptions {
   std::string client_id;
   std::vector<std::string> listener_names;  // controller.listener.names, the preferred one first
@@ -53,6 +59,7 @@ class ControllerChannel : public metadata::QuorumListener {
   // `request` outlives the call; the answer borrows from it or from what comes along with it.
   // kUnavailable, kDeadlineExceeded: nobody answered in time; kUnimplemented: no common version; kCancelled:
   // stopped; of an EnvelopeRequest kAborted: this node is the active controller.
+  // Returns kResourceExhausted at once for a client's request if kMaxWaitingClientRequests are waiting.
   // For requests that controller_channel.cc names.
   template <typename Response, typename Request>
   env::Task<StatusOr<kafka::client::Answer<Response>>> Call(
@@ -79,10 +86,11 @@ class ControllerChannel : public metadata::QuorumListener {
   };
   using LinkPtr = std::shared_ptr<Link>;
 
-  env::Task<StatusOr<LinkPtr>> CurrentLink(absl::Duration longest_silence);
+  // Returns the open link that carries requests of the API `key`, and connects if necessary.
+  env::Task<StatusOr<LinkPtr>> CurrentLink(kafka::ApiKey key, absl::Duration longest_silence);
   env::Task<void> Open(LinkPtr link, env::Endpoint endpoint);
   static void Settle(Link& link, Status status);
-  void DropLink();
+  void DropLinks();
   // Where the leader is reached; nothing if that isn't known.
   std::optional<env::Endpoint> LeaderEndpoint() const;
   // Sends the request once to the active controller on another node. May be called on any executor.
@@ -96,7 +104,10 @@ class ControllerChannel : public metadata::QuorumListener {
   controller::Controller* const controller_;
   env::Env& env_;
   metadata::QuorumLeader leader_;
-  LinkPtr link_;
+  LinkPtr node_link_;    // Carries this node's own requests.
+  LinkPtr client_link_;  // Carries requests on behalf of clients.
+  // Each waiting client request shares this counter, because it may be destroyed after the channel.
+  const std::shared_ptr<std::atomic<int>> waiting_client_requests_ = std::make_shared<std::atomic<int>>(0);
   std::atomic<bool> stopped_{false};
   // Stopped and replaced with every change.
   std::atomic<std::shared_ptr<env::StopSignal>> change_{std::make_shared<env::StopSignal>()};

@@ -19,6 +19,8 @@
 #include "lib/kafka/messages/alter_partition_response.h"
 #include "lib/kafka/messages/broker_heartbeat_request.h"
 #include "lib/kafka/messages/broker_heartbeat_response.h"
+#include "lib/kafka/messages/envelope_request.h"
+#include "lib/kafka/messages/envelope_response.h"
 
 namespace dohle::server {
 namespace {
@@ -192,6 +194,37 @@ TEST_F(ControllerChannelTest, StopEndsWhatWaits) {
   executor().Post([this] { channel_->Stop(); });
   ASSERT_TRUE(world_.RunUntil([&] { return result.has_value(); }, absl::Seconds(1)));
   EXPECT_TRUE(absl::IsCancelled(result->status())) << result->status();
+}
+
+env::Task<void> ForwardEmptyEnvelope(ControllerChannel* channel, int* refused) {
+  const kafka::EnvelopeRequest request;
+  const auto answer = co_await channel->Call<kafka::EnvelopeResponse>(request, absl::Seconds(5));
+  if (absl::IsResourceExhausted(answer.status())) ++*refused;
+}
+
+TEST_F(ControllerChannelTest, ForwardedRequestsHaveTheirOwnConnection) {
+  controllers_[0]->On<kafka::EnvelopeRequest, kafka::EnvelopeResponse>(
+      [](const kafka::EnvelopeRequest&, int16_t) { return std::optional<kafka::EnvelopeResponse>(); });
+  Elect(0);
+  int refused = 0;
+  env::Spawn(executor(), ForwardEmptyEnvelope(channel_.get(), &refused));
+  world_.RunFor(absl::Seconds(1));
+  Result result;
+  Start(&result);
+  ASSERT_TRUE(world_.RunUntil([&] { return result.has_value(); }, absl::Seconds(1)));
+  EXPECT_TRUE(result->ok()) << result->status();
+  EXPECT_EQ(controllers_[0]->connections, 2);
+}
+
+TEST_F(ControllerChannelTest, BoundsTheNumberOfWaitingClientRequests) {
+  int refused = 0;
+  for (int round = 1; round <= 2; ++round) {
+    for (int i = 0; i < kMaxWaitingClientRequests + 3; ++i) {
+      env::Spawn(executor(), ForwardEmptyEnvelope(channel_.get(), &refused));
+    }
+    world_.RunFor(absl::Seconds(10));
+    EXPECT_EQ(refused, 3 * round);
+  }
 }
 
 class AlterPartitionSenderTest : public ControllerChannelTest {

@@ -1,4 +1,5 @@
-// Brokers that were fenced a short while ago. Metadata answers name them for some seconds more.
+// DepartedBrokers tracks brokers that recently failed while they led partitions. Metadata responses list them
+// for a few more seconds. A broker that shut down cleanly disappears at once, as it does in Apache Kafka.
 //
 // A partition gets its new leader milliseconds after a broker's death here, and 9 s after with Apache Kafka.
 // If the broker leaves the answer that names the new leader, librdkafka (seen with 2.16) forgets the old

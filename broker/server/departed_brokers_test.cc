@@ -22,12 +22,18 @@ class TurnedClock : public env::Clock {
   env::MonotonicTime now_{1};
 };
 
-metadata::ImagePtr With(bool fenced) {
+metadata::ImagePtr With(bool fenced, NodeId leader = kBroker, bool in_controlled_shutdown = false) {
   auto image = std::make_shared<metadata::MetadataImage>();
   metadata::BrokerRegistration registration;
   registration.id = kBroker;
   registration.fenced = fenced;
+  registration.in_controlled_shutdown = in_controlled_shutdown;
   image->cluster.brokers.Set(kBroker, registration);
+  metadata::PartitionRegistration partition;
+  partition.leader = leader;
+  metadata::TopicImage topic;
+  topic.partitions.Set(PartitionIndex(0), partition);
+  image->topics.by_id.Set(TopicId(1, 2), topic);
   return image;
 }
 
@@ -60,6 +66,18 @@ TEST_F(DepartedBrokersTest, OneThatIsForgottenIsGoneAtOnce) {
   Publish(With(false));
   Publish(With(true));
   Publish(std::make_shared<metadata::MetadataImage>());
+  EXPECT_FALSE(departed_.JustLeft(kBroker));
+}
+
+TEST_F(DepartedBrokersTest, AControlledShutdownEndsAtOnce) {
+  Publish(With(false));
+  Publish(With(true, kNoNode, /*in_controlled_shutdown=*/true));
+  EXPECT_FALSE(departed_.JustLeft(kBroker));
+}
+
+TEST_F(DepartedBrokersTest, ABrokerThatLedNothingIsGoneAtOnce) {
+  Publish(With(false, NodeId(1)));
+  Publish(With(true, NodeId(1)));
   EXPECT_FALSE(departed_.JustLeft(kBroker));
 }
 

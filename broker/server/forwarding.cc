@@ -47,7 +47,10 @@ env::Task<StatusOr<std::string>> ForwardFrame(RequestContext& context, std::stri
   co_return std::string(answer->message.response_data->view());
 }
 
-env::Task<Forwarded> ForwardToController(RequestContext& context) {
+namespace {
+
+// Does the work of ForwardToController(). Sets `overloaded` if too many requests are waiting already.
+env::Task<Forwarded> Forward(RequestContext& context, bool* overloaded) {
   Forwarded result;
   if (context.services.controller_channel.is_local()) {
     result.serve_here = true;
@@ -66,8 +69,16 @@ env::Task<Forwarded> ForwardToController(RequestContext& context) {
     context.CloseConnection();
   } else {
     result.serve_here = true;
+    *overloaded = absl::IsResourceExhausted(answer.status());
   }
   co_return result;
+}
+
+}  // namespace
+
+env::Task<Forwarded> ForwardToController(RequestContext& context) {
+  bool overloaded = false;
+  co_return co_await Forward(context, &overloaded);
 }
 
 env::Task<bool> MayAskAgain(RequestContext& context) {
@@ -86,10 +97,13 @@ env::Task<std::optional<kafka::EncodedMessage>> ServeOnActiveController(
   if (!accept(context, body)) co_return std::nullopt;
   context.tally_errors = true;  // MayAskAgain() looks for NOT_CONTROLLER among the errors.
   for (;;) {
-    Forwarded forwarded = co_await ForwardToController(context);
+    bool overloaded = false;
+    Forwarded forwarded = co_await Forward(context, &overloaded);
     if (!forwarded.serve_here) co_return std::move(forwarded.answer);
     context.errors = {};
     std::optional<kafka::EncodedMessage> response = co_await serve(context, body);
+    // The response reports NOT_CONTROLLER, so the client retries and the request does not wait here.
+    if (overloaded) co_return response;
     const bool again = co_await MayAskAgain(context);
     if (!again) co_return response;
   }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/controller/controller.h"
+#include "broker/metadata/publisher.h"
 #include "broker/server/controller_call.h"
 #include "broker/server/failure_detector.h"
 #include "broker/server/request_context.h"
@@ -15,7 +16,13 @@ namespace dohle::server {
 env::Task<kafka::BrokerHeartbeatResponse> BrokerHeartbeatHandler::Handle(
     RequestContext& context, const kafka::BrokerHeartbeatRequest& request) {
   context.AllowNext();
-  context.services.failures.Heard(NodeId(request.broker_id), context.connection);
+  // Closing a connection that carried a broker's heartbeats allows another process to take over its id. A
+  // heartbeat that does not match the broker's registration must not have that effect.
+  const metadata::ImagePtr image = context.services.metadata.Current();
+  const metadata::BrokerRegistration* broker = image->cluster.Broker(NodeId(request.broker_id));
+  if (broker != nullptr && broker->epoch == BrokerEpoch(request.broker_epoch)) {
+    context.services.failures.Heard(broker->id, context.connection);
+  }
   auto done = co_await context.services.controller.BrokerHeartbeat(request);
   if (done.ok()) co_return std::move(*done);
   kafka::BrokerHeartbeatResponse failed;

@@ -54,7 +54,7 @@ class ClusterState:
         return self.ask(node or self._serving(), "Metadata", 12, {"topics": names, "allowAutoTopicCreation": False})
 
     def brokers(self, node=None):
-        """That aren't fenced. Metadata answers of Dohle name for some seconds who just left."""
+        """Returns the ids of the unfenced brokers. Dohle's Metadata responses also list a leader that has just failed."""
         answer = self.ask(node or self._serving(), "DescribeCluster", 0, {"includeClusterAuthorizedOperations": False})
         return {broker["brokerId"] for broker in answer["brokers"]}
 
