@@ -3,10 +3,12 @@
 #include <cstdio>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/broker.h"
 #include "broker/command_line.h"
 #include "broker/server/config/properties.h"
+#include "broker/storage/disk_diagnosis.h"
 #include "broker/storage_command.h"
 #include "broker/version.h"
 #include "lib/base/log.h"
@@ -17,10 +19,10 @@ namespace dohle {
 namespace {
 
 constexpr int kUsageError = 2;
-// What is on its disks makes no sense, or can't be read; or its metadata log has failed while it ran. Where a
-// restart doesn't help the operator replaces them: it knows the code
-// (operator/reconcile/healing/heal_plan.h).
-constexpr int kDamagedData = 3;
+// The operator knows the next two exit codes (operator/reconcile/healing/heal_plan.h). It replaces volumes
+// only after kDiskFailure.
+constexpr int kDamagedData = 3;  // The stored data is corrupt, or a newer version wrote it.
+constexpr int kDiskFailure = 4;  // The disk returned an I/O error.
 constexpr absl::Duration kAwaitedFileInterval = absl::Milliseconds(50);
 
 int Fail(const Status& status) {
@@ -86,10 +88,12 @@ int RunAwaitFile(const std::string& file) {
 
 int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
   posix.Start();
+  const std::vector<std::string> log_dirs = config.config.logs.log_dirs;
   Status failure;  // read once no other thread runs
   Broker broker(posix.env(), std::move(config), env::LocalHostName(), [&](const Status& status) {
     failure = MakeStatus(status.code(), "this node can't go on, as its metadata log has failed: {}",
                          Message(status));
+    if (env::IsDeviceFailure(status)) failure = env::MarkDeviceFailure(std::move(failure));
     posix.RequestTermination();
   });
   Status started;
@@ -101,7 +105,13 @@ int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
   if (failure.ok() && !absl::IsCancelled(started)) failure = started;
   if (!failure.ok()) {
     log::Error("broker", "{}", Message(failure));
-    return Fail(failure);
+    const int code = Fail(failure);
+    if (!env::IsDeviceFailure(failure)) return code;
+    // A sync that fails on a full disk is treated like an I/O error, but the disk does not need replacing.
+    for (const std::string& directory : log_dirs) {
+      if (storage::IsDiskFull(posix.env().file_system, directory)) return 1;
+    }
+    return kDiskFailure;
   }
   log::Info("broker", "stopped");
   return 0;

@@ -7,9 +7,28 @@
 
 #include "absl/strings/str_join.h"
 #include "broker/replica/closing_logs.h"
+#include "broker/storage/disk_diagnosis.h"
 #include "lib/base/log.h"
 
 namespace dohle::replica {
+namespace {
+
+// The summary has sizes only if the disk is full or write-protected. The operator takes an offline directory
+// without sizes for a failed disk, and replaces it.
+DirectorySummary DescribeOfflineDirectory(env::FileSystem& file_system, const storage::LogRegistry& logs,
+                                          const std::string& path) {
+  // A file system that turns read-only while it is in use does so after an I/O error.
+  const bool was_opened = std::ranges::any_of(
+      logs.directories(), [&](const auto& directory) { return directory->path() == path; });
+  const bool disk_works =
+      storage::IsDiskFull(file_system, path) || (!was_opened && storage::IsWriteProtected(file_system, path));
+  if (!disk_works) return {path, true, -1, -1, {}, {}};
+  const env::SpaceInfo space = file_system.Space(path).value_or(env::SpaceInfo());
+  return {path, true, static_cast<int64_t>(space.total_bytes), static_cast<int64_t>(space.free_bytes),
+          {},   {}};
+}
+
+}  // namespace
 
 using metadata::MetadataImage;
 using metadata::MetadataUpdate;
@@ -307,7 +326,7 @@ env::Task<std::vector<DirectorySummary>> ReplicaSet::DescribeDirectories() {
       // One that failed while it was in use is among the directories too.
       const bool told = std::any_of(summaries.begin(), summaries.end(),
                                     [&](const DirectorySummary& summary) { return summary.path == path; });
-      if (!told) summaries.push_back({path, true, -1, -1, {}, {}});
+      if (!told) summaries.push_back(DescribeOfflineDirectory(env_.file_system, logs_, path));
     }
     return true;
   };

@@ -58,14 +58,18 @@ StatusOr<std::unique_ptr<LogRegistry>> LogRegistry::Open(env::FileSystem& file_s
           "out of log.dirs, then restart the broker",
           path, Message(directory.status()));
       registry->offline_paths_.push_back(path);
-      failure = directory.status();
+      // The result is a device failure only if all directories have one.
+      if (failure.ok() || env::IsDeviceFailure(failure)) failure = directory.status();
     } else {
       return directory.status();
     }
   }
-  if (registry->directories_.empty())
-    return MakeStatus(StatusCode::kDataLoss, "none of the {} log directories can be used: {}", paths.size(),
-                      Message(failure));
+  if (registry->directories_.empty()) {
+    Status none =
+        MakeStatus(absl::IsPermissionDenied(failure) ? failure.code() : StatusCode::kDataLoss,
+                   "none of the {} log directories can be used: {}", paths.size(), Message(failure));
+    return env::IsDeviceFailure(failure) ? env::MarkDeviceFailure(std::move(none)) : none;
+  }
   const MetaProperties& first = registry->directories_.front()->properties();
   for (const auto& directory : registry->directories_) {
     const MetaProperties& own = directory->properties();

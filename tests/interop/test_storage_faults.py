@@ -145,7 +145,7 @@ def test_metadata_log_fails(testbed):
     disk.fails("EIO", broker.data / "__cluster_metadata-0")
     eventually(lambda: not broker.alive(), "the process ends", 60)
     if testbed.kind == "dohle":
-        equal(3, broker.process.returncode, "the exit code")
+        equal(4, broker.process.returncode, "the exit code")
         contains(broker.log_path.read_text(errors="replace").splitlines()[-1], "its metadata log has failed", "the last line")
     else:
         equal(1, broker.process.returncode, "the exit code")

@@ -105,13 +105,46 @@ TEST_P(HealTest, ADamagedDiskIsReplacedAndFilled) {
   const std::string before = disks_[1];
   Damage(1);
   world_.RunFor(absl::Seconds(50));
-  EXPECT_EQ(WhyDegraded(), "DataDamaged");
+  EXPECT_EQ(WhyDegraded(), "DiskFailed");
   EXPECT_EQ(disks_[1], before) << "it may come back";
   ASSERT_TRUE(Ready({0, 1, 2}, absl::Minutes(2)));
   EXPECT_NE(disks_[1], before);
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
   EXPECT_EQ(kafka_.ReplicasOf("t").size(), 27U);
   EXPECT_EQ(events_.Count("ReplaceClaim"), 1);
+  ExpectNoHarm();
+}
+
+TEST_P(HealTest, DataThatTheBrokerDoesNotUnderstandIsKept) {
+  ASSERT_NO_FATAL_FAILURE(Begin(3, {{"healing", {{"replaceAfterSeconds", 10}}}}));
+  const std::string before = disks_[1];
+  Damage(1, /*exit_code=*/3);
+  world_.RunFor(absl::Minutes(2));
+  EXPECT_EQ(WhyDegraded(), "DataDamaged");
+  EXPECT_EQ(events_.Count("DataDamaged"), 1);
+  EXPECT_EQ(events_.Count("ReplaceClaim"), 0);
+  Mend(1);
+  ASSERT_TRUE(Ready({0, 1, 2}));
+  EXPECT_EQ(disks_[1], before);
+}
+
+TEST_P(HealTest, AVolumeIsNotWipedTwiceForTheSameCause) {
+  ASSERT_NO_FATAL_FAILURE(Begin(3, {{"healing", {{"replaceAfterSeconds", 10}}}}));
+  Damage(1);
+  ASSERT_TRUE(Ready({0, 1, 2}, absl::Minutes(2)));
+  ASSERT_EQ(events_.Count("ReplaceClaim"), 1);
+  const std::string second = disks_[1];
+  StartOperator();
+  Damage(1);
+  world_.RunFor(absl::Minutes(2));
+  EXPECT_EQ(disks_[1], second);
+  EXPECT_EQ(WhyDegraded(), "RepeatedVolumeFailure");
+  EXPECT_EQ(events_.Count("RepeatedVolumeFailure"), 1);
+  EXPECT_NE(k8s::WriteJson(Cluster()["status"]).find("kubectl delete configmap quickstart-healing"),
+            std::string::npos);
+  Do(Remove(k8s::kConfigMaps, {"ns", "quickstart-healing"}));
+  ASSERT_TRUE(Ready({0, 1, 2}, absl::Minutes(2)));
+  EXPECT_NE(disks_[1], second);
   ExpectNoHarm();
 }
 
@@ -123,7 +156,7 @@ TEST_P(HealTest, TheLastCopyStays) {
   world_.RunFor(absl::Minutes(2));
   StartOperator();
   world_.RunFor(absl::Minutes(2));
-  EXPECT_EQ(WhyDegraded(), "DataDamaged");
+  EXPECT_EQ(WhyDegraded(), "DiskFailed");
   EXPECT_NE(k8s::WriteJson(Cluster()["status"]).find("alone-1 has no other in-sync replica"),
             std::string::npos);
   EXPECT_EQ(disks_[1], before);
@@ -203,6 +236,8 @@ TEST_P(HealTest, ThroughFaultsAndRestarts) {
   for (int round = 0; round < Scaled(2, 6); ++round) {
     const auto id = static_cast<int32_t>(node_.env().random.Below(5));
     if (round % 2 == 1) {
+      // The same broker may be chosen twice, so the test allows another replacement.
+      Do(Remove(k8s::kConfigMaps, {"ns", "quickstart-healing"}));
       Damage(id);
     } else if (round == 2) {
       LoseNode(id);

@@ -56,7 +56,7 @@ class HealTest : public ClusterWorld, public testing::TestWithParam<uint64_t> {
               {"containerStatuses", {{{"name", "broker"}, {"started", true}, {"restartCount", 0}}}},
               {"conditions", {{{"type", "Ready"}, {"status", "True"}}}}}}};
   }
-  static Json Crashing() {
+  static Json Crashing(int exit_code) {
     return {{"status",
              {{"phase", "Running"},
               {"containerStatuses",
@@ -64,7 +64,7 @@ class HealTest : public ClusterWorld, public testing::TestWithParam<uint64_t> {
                  {"started", false},
                  {"restartCount", 3},
                  {"state", {{"waiting", {{"reason", "CrashLoopBackOff"}}}}},
-                 {"lastState", {{"terminated", {{"exitCode", 3}}}}}}}},
+                 {"lastState", {{"terminated", {{"exitCode", exit_code}}}}}}}},
               {"conditions", {{{"type", "Ready"}, {"status", "False"}}}}}}};
   }
   static Json Homeless() {
@@ -144,7 +144,7 @@ class HealTest : public ClusterWorld, public testing::TestWithParam<uint64_t> {
     }
     if (IsRunning(pod)) co_return;
     if (damaged_.contains(disks_[id])) {
-      const Json crashing = Crashing();
+      const Json crashing = Crashing(damaged_[disks_[id]]);
       co_await SetStatus(name, crashing);
       co_return;
     }
@@ -159,10 +159,11 @@ class HealTest : public ClusterWorld, public testing::TestWithParam<uint64_t> {
     if (!disk.empty() && disk != claim_uid) kafka_.ReplaceDisk(id);
     disk = claim_uid;
   }
-  void Damage(int32_t id) {
-    damaged_.insert(disks_[id]);
+  // Makes the broker exit whenever it starts on its present volume. The default code reports an I/O error.
+  void Damage(int32_t id, int exit_code = 4) {
+    damaged_[disks_[id]] = exit_code;
     kafka_.Fail(id);
-    Do(SetStatus({"ns", PodOf(id)}, Crashing()));
+    Do(SetStatus({"ns", PodOf(id)}, Crashing(exit_code)));
   }
   // By somebody who knows how.
   void Mend(int32_t id) {
@@ -243,7 +244,7 @@ class HealTest : public ClusterWorld, public testing::TestWithParam<uint64_t> {
   Ids no_room_;                           // no Node where their volumes can be had has room for them
   Ids sick_;                              // brokers that hang as soon as they have begun
   std::map<int32_t, std::string> disks_;  // uids of claims
-  std::set<std::string> damaged_;         // of them
+  std::map<std::string, int> damaged_;    // The exit code of the broker, by the uid of its claim.
   bool local_volumes_ = false;
   int64_t starts_ = 0;
 };

@@ -44,14 +44,14 @@ env::Task<Response> DescribeLogDirsHandler::Handle(RequestContext& context,
        co_await context.services.replicas.DescribeDirectories()) {
     Response::DescribeLogDirsResult result;
     result.log_dir = kafka::Text::Copy(directory.path);
+    result.total_bytes = directory.total_bytes;
+    result.usable_bytes = directory.usable_bytes;
     if (directory.offline) {
       result.error_code = Code(kafka::ErrorCode::kKafkaStorageError);
       response.results.push_back(std::move(result));
       continue;
     }
     result.is_cordoned = IsCordoned(context.services.live_config.Current()->config, directory.path);
-    result.total_bytes = directory.total_bytes;
-    result.usable_bytes = directory.usable_bytes;
     std::map<std::string, Response::DescribeLogDirsTopic> topics;
     const auto add = [&](const TopicPartition& partition, uint64_t size_bytes, int64_t lag, bool future) {
       const int32_t index = partition.partition.value();

@@ -4,7 +4,7 @@ dohle_library(reconcile_cluster
        controller_renewal.cc controller_roll.cc drain.cc drift.cc formation.cc live_config_plan.cc node_racks.cc node_states.cc occupancy.cc owned_object.cc pod_state.cc
        renewal_steps.cc roll_lookout.cc scale_steps.cc try_pod.cc upgrade_steps.cc volume_steps.cc voters.cc
        broker_count_writer.cc config_warnings.cc existing_settings.cc kept_config.cc omitted_fields.cc
-       cluster_events.cc fault_tolerance.cc operation.cc remaining_moves.cc replication_defaults.cc status_reporter.cc
+       cluster_events.cc fault_tolerance.cc operation.cc remaining_moves.cc replication_defaults.cc status_reporter.cc wipe_history.cc
   DEPS operator_resources operator_runtime reconcile_balancing reconcile_healing reconcile_kafka reconcile_rolling reconcile_topic reconcile_upgrading reconcile_volumes http)
 
 dohle_test(reconcile_cluster_test

@@ -56,12 +56,15 @@ std::string MountOf(const std::string& path) {
 }
 
 // A mount is called as its volume or, without Kubernetes, as its claim.
-bool HasFailed(const BrokerPlace& place, const std::string& volume, const std::string& claim) {
-  return std::any_of(place.failed_directories.begin(), place.failed_directories.end(),
-                     [&](const std::string& path) {
-                       const std::string mount = MountOf(path);
-                       return mount == volume || mount == claim;
-                     });
+void ReadOfflineState(const BrokerPlace& place, const std::string& volume, HealClaim* claim) {
+  for (const std::string& path : place.failed_directories) {
+    const std::string mount = MountOf(path);
+    if (mount != volume && mount != claim->name) continue;
+    // A broker reports the size of an offline directory only if the disk itself has not failed.
+    claim->unwritable = std::ranges::any_of(
+        place.log_dirs, [&](const LogDirPlace& dir) { return dir.path == path && dir.total_bytes >= 0; });
+    claim->failed = !claim->unwritable;
+  }
 }
 
 // Of the broker, in the order of the spec. `place` null: it isn't registered.
@@ -79,7 +82,7 @@ std::vector<HealClaim> ClaimsOf(const ClusterResource& cluster, NodeId broker, c
     claim.uid = object.meta.uid;
     claim.deleting = object.meta.deleting();
     claim.lost = k8s::FindString(*object.body, "status.phase") == "Lost";
-    claim.failed = place != nullptr && HasFailed(*place, volume.name, claim.name);
+    if (place != nullptr) ReadOfflineState(*place, volume.name, &claim);
     claim.node = object.meta.Annotation(kSelectedNodeAnnotation);
     claim.node_state = nodes.OfVolume(object.meta);
   }
@@ -112,6 +115,7 @@ HealSight HealSightOf(const ClusterResource& cluster, const Formation& formation
     broker.node = pod.node;
     broker.node_state = nodes.Of(pod.node);
     broker.damaged = !pod.started && pod.exit_code == kDamagedDataExitCode;
+    broker.disk_failed = !pod.started && pod.exit_code == kDiskFailureExitCode;
     broker.no_node_for_volume = pod.no_node_for_volume;
     const BrokerPlace* place = topology == nullptr ? nullptr : FindBroker(*topology, pod.broker);
     broker.claims = ClaimsOf(cluster, pod.broker, live, nodes, place);

@@ -58,6 +58,13 @@ TEST_F(ClusterHealingTest, FailedDirectoriesAreFoundByTheirPaths) {
   EXPECT_FALSE(See(1).claims[1].failed);
 }
 
+TEST_F(ClusterHealingTest, AnOfflineDirectoryWithSizesHasNotFailed) {
+  topology_.Broker(1).failed_directories = {"/var/lib/dohle/more/log"};
+  topology_.Broker(1).log_dirs = {{.path = "/var/lib/dohle/more/log", .works = false, .total_bytes = 100}};
+  EXPECT_TRUE(See(1).claims[1].unwritable);
+  EXPECT_TRUE(DiskTroubleOf(See(1)).claims.empty());
+}
+
 TEST_F(ClusterHealingTest, DamagedUntilItHasBeenReady) {
   const char* kEnded = R"({"status":{"conditions":[{"type":"Ready","status":"False"}],
     "containerStatuses":[{"name":"broker","started":false,"restartCount":2,

@@ -12,6 +12,7 @@
 #include "operator/reconcile/cluster/controller_renewal.h"
 #include "operator/reconcile/cluster/formation.h"
 #include "operator/reconcile/cluster/upgrade_steps.h"
+#include "operator/reconcile/cluster/wipe_history.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
@@ -34,10 +35,11 @@ resources::ServiceFactsByName Services(const LiveObjects& live) {
   return facts;
 }
 
-// The server.properties that a Pod was made with stays as long as the Pod does.
+// The server.properties that a Pod was made with stays as long as the Pod does. The history of replaced
+// volumes stays as long as the Cluster does.
 void KeepConfigsInUse(const ClusterResource& cluster, const LiveObjects& live,
                       std::vector<resources::DesiredObject>* desired) {
-  std::set<std::string> names;
+  std::set<std::string> names = {WipeHistoryName(cluster)};
   for (const auto& [name, pod] : OfKind(live, k8s::kPods))
     names.insert(resources::PropertiesMapOf(*pod->body));
   for (const resources::DesiredObject& object : *desired) {

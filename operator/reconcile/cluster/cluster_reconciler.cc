@@ -29,6 +29,7 @@
 #include "operator/reconcile/cluster/try_pod.h"
 #include "operator/reconcile/cluster/upgrade_steps.h"
 #include "operator/reconcile/cluster/volume_steps.h"
+#include "operator/reconcile/cluster/wipe_history.h"
 #include "operator/reconcile/look_interval.h"
 #include "operator/resources/names.h"
 
@@ -252,10 +253,12 @@ void ClusterReconciler::PlanHealing(const ClusterResource& cluster, const LiveOb
       HealSightOf(cluster, seen->formation, seen->pods, live, nodes,
                   seen->facts_status.ok() ? &seen->topology : nullptr, parts_.clock.WallTimeMs());
   AddControllers(cluster, seen->formation, seen->controllers, live, nodes, parts_.clock.WallTimeMs(), &sight);
+  ReadWipeHistory(cluster, live, &sight);
   HealWatch& watch = health_[cluster.meta.name].watch;
   watch.Look(parts_.clock.Now().nanoseconds() / 1'000'000, &sight);
   HealPlan plan = reconcile::PlanHealing(sight);
   watch.Note(plan);
+  RecordWipes(cluster, live, &plan, &seen->steps);
   AddHealing(plan, cluster, parts_.clock.WallTimeMs(), &seen->steps);
   seen->ailments = std::move(plan.ailments);
 }

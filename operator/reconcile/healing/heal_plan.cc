@@ -24,6 +24,7 @@ class Planner {
     for (const HealBroker& broker : sight_.brokers) {
       if (DiskTrouble trouble = DiskTroubleOf(broker); broker.wanted && !trouble.claims.empty())
         Refill(broker, std::move(trouble));
+      if (broker.wanted) ReportKeptVolumes(broker);
       if (Stuck(broker)) {
         Bury(broker);
       } else if (Hung(broker)) {
@@ -152,11 +153,54 @@ class Planner {
     return another ? "another disk is replaced first" : "";
   }
 
+  // Reports the problems for which a volume is never wiped, because the disk itself works.
+  void ReportKeptVolumes(const HealBroker& broker) {
+    if (broker.damaged && !IsBeingReplaced(broker)) {
+      plan_.ailments.push_back(
+          {"DataDamaged",
+           fmt::format("The process of {} exited with code {}, because it cannot understand its data. The "
+                       "operator keeps the volumes, because the disk has not failed. See `kubectl logs {} "
+                       "--previous`. If a newer version wrote the data, restore that image. If the data is "
+                       "corrupt and other nodes have copies, delete the node's claims and its Pod.",
+                       Named(broker), kDamagedDataExitCode, broker.pod)});
+    }
+    for (const HealClaim& claim : broker.claims) {
+      if (!claim.unwritable) continue;
+      plan_.ailments.push_back(
+          {"VolumeUnwritable",
+           fmt::format(
+               "The log directory of {} on claim {} is offline, because the volume is full or "
+               "write-protected. The operator keeps the volume. Enlarge it or correct its permissions, "
+               "and then delete the Pod {}.",
+               Named(broker), claim.name, broker.pod)});
+    }
+  }
+
+  // Reports and returns true if a claim was replaced for the same cause last time.
+  bool RefuseRepeatedWipe(const HealBroker& broker, const DiskTrouble& trouble) {
+    const auto repeated = std::ranges::find_if(trouble.claims, [&](const HealClaim* claim) {
+      return !claim->deleting && claim->replaced_for == trouble.cause;
+    });
+    if (repeated == trouble.claims.end()) return false;
+    // The exit code of a terminating Pod may refer to the claim that has just been replaced.
+    if (broker.deleting) return true;
+    plan_.ailments.push_back(
+        {"RepeatedVolumeFailure",
+         fmt::format(
+             "The operator does not replace claim {0} of {1}, because it already replaced that claim "
+             "for the same cause ({2}). Check the storage and the Node. To allow another replacement, "
+             "run `kubectl delete configmap {3}`.",
+             (*repeated)->name, Named(broker), trouble.sentence, sight_.wipe_history)});
+    return true;
+  }
+
   void Refill(const HealBroker& broker, DiskTrouble trouble) {
+    if (RefuseRepeatedWipe(broker, trouble)) return;
     bool awaited = false;
     const std::string why = WhyNotRefilled(broker, trouble, &awaited);
     const auto add = [&](HealStep::Kind kind) -> HealStep& {
       HealStep& step = Add(kind, broker, trouble.sentence);
+      step.cause = trouble.cause;
       Block(step, why, awaited);
       return step;
     };
@@ -211,10 +255,10 @@ DiskTrouble DiskTroubleOf(const HealBroker& broker) {
   };
   for (const HealClaim& claim : broker.claims) {
     if (claim.uid.empty()) continue;
-    if (broker.damaged) {
-      trouble.ailment = "DataDamaged";
+    if (broker.disk_failed) {
+      trouble.ailment = "DiskFailed";
       trouble.sentence =
-          fmt::format("{} ended with code {}, as it can't use its data", Named(broker), kDamagedDataExitCode);
+          fmt::format("{} exited with code {} after an I/O error", Named(broker), kDiskFailureExitCode);
     } else if (claim.lost) {
       trouble.ailment = "VolumeLost";
       trouble.sentence = fmt::format("claim {} has lost its PersistentVolume", claim.name);
@@ -230,6 +274,7 @@ DiskTrouble DiskTroubleOf(const HealBroker& broker) {
     } else {
       continue;
     }
+    trouble.cause = trouble.ailment == "NodeLost" ? "NodeLost/" + claim.node : trouble.ailment;
     trouble.claims.push_back(&claim);
   }
   trouble.everything = !trouble.claims.empty() && trouble.claims.front() == &broker.claims.front();

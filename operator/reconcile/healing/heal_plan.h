@@ -6,8 +6,11 @@
 //
 //   BrokerHung           the quorum hasn't heard it for kHungMs while its container runs and has been ready
 //                        once: it is restarted, one at a time, with back-off (heal_watch.h)
-//   DataDamaged          it ended as it can't use its data (kDamagedDataExitCode): all claims are replaced
-//   DiskFailed           one of its log directories is offline: that claim is replaced
+//   DiskFailed           The broker exited with kDiskFailureExitCode, and all its claims are replaced. Or one
+//                        log directory is offline after an I/O error, and that claim is replaced.
+//   DataDamaged          The broker exited with kDamagedDataExitCode. This is only reported.
+//   VolumeUnwritable     A log directory is full or write-protected. This is only reported.
+//   RepeatedVolumeFailure  A claim would be replaced for the same cause as last time. This is only reported.
 //   VolumeLost           a claim has lost its PersistentVolume: it is replaced
 //   NodeLost             no Node takes its Pod because of its volumes, which are on a Node's own disks, and
 //                        that Node is gone or out of service: they are replaced
@@ -41,8 +44,10 @@ inline constexpr int64_t kHungMs = 15'000;
 inline constexpr int64_t kHungGraceSeconds = 5;
 inline constexpr int64_t kStuckMs = 30'000;
 
-// With which a broker ends that can't use its data (broker/main.cc).
+// These exit codes are defined in broker/main.cc. Older brokers use the first one for I/O errors too, so it
+// is never evidence of a failed disk.
 inline constexpr int64_t kDamagedDataExitCode = 3;
+inline constexpr int64_t kDiskFailureExitCode = 4;
 
 struct HealStep {
   enum class Kind { kRestartPod, kForceDeletePod, kDeleteClaim, kReplacePod };
@@ -51,6 +56,7 @@ struct HealStep {
   std::string object, uid;  // a Pod, or a claim
   bool serves = false;      // kReplacePod: its broker does, from what it still has
   std::string reason;       // a sentence with the figures
+  std::string cause;        // DiskTrouble::cause if the step belongs to the replacement of a volume.
   std::string blocked_by;   // "" = it is taken now
   bool awaited = false;     // what blocks it passes by itself
 
@@ -76,6 +82,7 @@ HealPlan PlanHealing(const HealSight& sight);
 struct DiskTrouble {
   std::string ailment;   // CamelCase
   std::string sentence;  // what is seen
+  std::string cause;     // The ailment, followed by the name of the Node for NodeLost. It has no spaces.
   std::vector<const HealClaim*> claims;
   bool everything = false;  // all that the broker has
 };

@@ -19,9 +19,11 @@ enum class NodeState { kUnknown, kReady, kNotReady, kGone, kOutOfService };
 struct HealClaim {
   std::string name, uid;  // both "": there is no claim now
   bool deleting = false;
-  bool lost = false;    // its PersistentVolume is gone
-  bool failed = false;  // the broker says that the directory is offline
-  std::string node;     // that its volume was made for; "" = none
+  bool lost = false;         // its PersistentVolume is gone
+  bool failed = false;       // True if the directory is offline after an I/O error.
+  bool unwritable = false;   // True if the directory is offline because it is full or write-protected.
+  std::string replaced_for;  // The cause for which the operator deleted the previous claim of this name.
+  std::string node;          // that its volume was made for; "" = none
   NodeState node_state = NodeState::kUnknown;
 };
 
@@ -35,7 +37,9 @@ struct HealBroker {
   int64_t overdue_ms =
       0;  // while deleting: for how long it should have been gone; negative = it has time yet
   bool crash_looping = false;
-  bool damaged = false;  // it ended as it can't use its data, and hasn't been ready since
+  // These two give the reason of the last exit, if the process has not been ready since.
+  bool damaged = false;      // True if it could not understand its data.
+  bool disk_failed = false;  // True if its disk returned an I/O error.
   int64_t restarts = 0;
   bool stuck_pending = false;       // no Node takes it, or its image can't be had: it won't start by itself
   bool no_node_for_volume = false;  // no Node takes it that its volumes can be had on
@@ -56,6 +60,7 @@ struct HealSight {
   const Topology* topology = nullptr;  // null: nobody tells
   api::HealingMode mode = api::HealingMode::kAuto;
   int64_t replace_after_ms = 0;  // claims that are unusable for so long are replaced
+  std::string wipe_history;      // The name of the ConfigMap that records replaced claims, for messages.
 };
 
 }  // namespace dohle::reconcile

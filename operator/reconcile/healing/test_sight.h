@@ -10,9 +10,11 @@
 //   quorum leader=0 voters=0,1,2 behind=1
 //   nobody tells
 //
+// A claim may also be `unwritable`, or `replaced` if its predecessor was replaced after a disk failure.
+//
 // Words of a broker: nopod, unwanted, starting, pending, ready (not running: `pending`), crash, deleting,
 // overdue=S (deleting, too), node=gone|notready|off|unknown, fenced=S, unregistered, healed=N, backoff=S,
-// damaged, unusable=S, affinity (no Node takes it because of its volumes).
+// damaged, diskfailed, unusable=S, affinity (no Node takes it because of its volumes).
 #pragma once
 
 #include <fmt/core.h>
@@ -110,6 +112,8 @@ class SightText {
       claim.node_state = NodeState::kReady;
       claim.lost = word.find("lost") != std::string::npos;
       claim.failed = word.find("failed") != std::string::npos;
+      claim.unwritable = word.find("unwritable") != std::string::npos;
+      if (word.find("replaced") != std::string::npos) claim.replaced_for = "DiskFailed";
       claim.deleting = word.find("going") != std::string::npos;
       if (word.find("gone") != std::string::npos) claim.node_state = NodeState::kGone;
       if (word.find("off") != std::string::npos) claim.node_state = NodeState::kOutOfService;
@@ -130,6 +134,7 @@ class SightText {
     if (key == "pending") broker.running = broker.started = false, broker.stuck_pending = true;
     if (key == "crash") broker.started = false, broker.crash_looping = true;
     if (key == "damaged") broker.started = false, broker.crash_looping = broker.damaged = true;
+    if (key == "diskfailed") broker.started = false, broker.crash_looping = broker.disk_failed = true;
     if (key == "unusable") broker.unusable_ms = std::stoll(value) * 1000;
     if (key == "affinity") {
       broker.running = broker.started = false;

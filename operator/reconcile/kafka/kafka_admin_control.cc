@@ -45,8 +45,9 @@ void AddSizes(const client::LogDirs& dirs, const Beginnings& beginnings, Topolog
     } else if (client::KafkaError(dir.status) == kafka::ErrorCode::kKafkaStorageError) {
       broker->failed_directories.push_back(dir.path);
     }
-    if (dir.total_bytes >= 0) broker->disk_bytes = std::max<int64_t>(broker->disk_bytes, 0) + dir.total_bytes;
-    if (dir.usable_bytes >= 0)
+    if (dir.status.ok() && dir.total_bytes >= 0)
+      broker->disk_bytes = std::max<int64_t>(broker->disk_bytes, 0) + dir.total_bytes;
+    if (dir.status.ok() && dir.usable_bytes >= 0)
       broker->disk_free_bytes = std::max<int64_t>(broker->disk_free_bytes, 0) + dir.usable_bytes;
     LogDirPlace& log_dir = broker->log_dirs.emplace_back();
     log_dir.path = dir.path;
