@@ -19,13 +19,26 @@ std::string FormatConfigNumber(double number) {
 
 std::string CanonicalConfigValue(std::string_view value) {
   std::string lower = absl::AsciiStrToLower(std::string(value));
+  absl::StripAsciiWhitespace(&lower);  // Brokers trim values.
   if (lower == "true" || lower == "false") return lower;
-  // Integers are left alone, because a double cannot represent all of them.
+  // Integers are parsed separately, because a double cannot represent all of them.
+  if (int64_t integer = 0; absl::SimpleAtoi(lower, &integer)) return fmt::format("{}", integer);
   const bool decimal = lower.find_first_of(".e") != std::string::npos &&
                        lower.find_first_not_of("0123456789.e+-") == std::string::npos;
   double number = 0;
   if (decimal && absl::SimpleAtod(lower, &number) && std::isfinite(number)) return FormatConfigNumber(number);
   return std::string(value);
+}
+
+bool IsSecretConfigKey(std::string_view key) {
+  return key.ends_with("password") || key.ends_with("secret.key");
+}
+
+std::string WithoutExponent(std::string_view value) {
+  if (value.find_first_of("eE") == std::string_view::npos) return std::string(value);
+  const std::string canonical = CanonicalConfigValue(value);
+  int64_t integer = 0;
+  return absl::SimpleAtoi(canonical, &integer) ? canonical : std::string(value);
 }
 
 }  // namespace dohle::api

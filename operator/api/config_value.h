@@ -12,7 +12,15 @@ namespace dohle::api {
 std::string FormatConfigNumber(double number);
 
 // Returns a spelling that is the same for all spellings of one boolean or one number. For example, "False"
-// becomes "false", "0.50" becomes "0.5", and "1.0" becomes "1". Any other value is returned unchanged.
+// becomes "false", "0.50" becomes "0.5", and "1.0" and "+01" become "1". Any other value is returned
+// unchanged.
 std::string CanonicalConfigValue(std::string_view value);
+
+// Returns true if the property `key` holds a secret, in which "007" and "7" are different values.
+bool IsSecretConfigKey(std::string_view key);
+
+// Returns `value` as an integer if it is a whole number with an exponent, and otherwise returns it unchanged.
+// Helm's `quote` turns 604800000 into "6.048e+08", which brokers do not accept as an integer.
+std::string WithoutExponent(std::string_view value);
 
 }  // namespace dohle::api

@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "operator/api/config_value.h"
 #include "operator/api/reader.h"
 #include "operator/api/validate.h"
 
@@ -36,6 +37,9 @@ template <typename T>
 Decoded<T> DecodeSpec(const Json& object, UnknownFields unknown) {
   Decoded<T> decoded;
   decoded.faults = Read(object, unknown, decoded.value);
+  for (auto& [key, value] : decoded.value.config) {
+    if (!IsSecretConfigKey(key)) value = WithoutExponent(value);
+  }
   Validate(MetadataName(object), decoded.value, decoded.faults);
   return decoded;
 }

@@ -68,9 +68,8 @@ absl::uint128 PowerOfTen(int exponent) {
   return power;
 }
 
-}  // namespace
-
-std::optional<int64_t> ParseQuantity(std::string_view text) {
+// Returns the quantity times 10^`exponent`, rounded up.
+std::optional<int64_t> ParseScaledQuantity(std::string_view text, int exponent) {
   const std::string_view whole = TakeDigits(text);
   std::string_view decimals;
   if (text.starts_with('.')) {
@@ -79,8 +78,9 @@ std::optional<int64_t> ParseQuantity(std::string_view text) {
   }
   if (whole.empty() && decimals.empty()) return std::nullopt;
   if (whole.size() > kMaxDigits || decimals.size() > kMaxDigits) return std::nullopt;
-  const auto suffix = ParseSuffix(text);
+  auto suffix = ParseSuffix(text);
   if (!suffix) return std::nullopt;
+  suffix->decimal += exponent;
 
   const auto scaled = [&](std::string_view digits) {
     const int up = std::max(suffix->decimal, 0);
@@ -96,6 +96,17 @@ std::optional<int64_t> ParseQuantity(std::string_view text) {
   const absl::uint128 value = units / unit + (units % unit != 0 || rest ? 1 : 0);
   const absl::uint128 most = static_cast<uint64_t>(INT64_MAX);
   return value > most ? INT64_MAX : static_cast<int64_t>(value);
+}
+
+}  // namespace
+
+std::optional<int64_t> ParseQuantity(std::string_view text) { return ParseScaledQuantity(text, 0); }
+
+std::optional<int64_t> ParseMilliQuantity(std::string_view text) {
+  if (text.starts_with('+')) text.remove_prefix(1);
+  // This bound also keeps the scaled arithmetic within 128 bits.
+  if (ParseQuantity(text).value_or(INT64_MAX) > INT64_MAX / 1000) return std::nullopt;
+  return ParseScaledQuantity(text, 3);
 }
 
 std::string FormatQuantity(int64_t bytes) {

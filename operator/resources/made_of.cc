@@ -11,6 +11,7 @@
 #include "operator/api/config_value.h"
 #include "operator/api/fields.h"
 #include "operator/resources/broker_config.h"
+#include "operator/resources/canonical_spec.h"
 #include "operator/resources/live_config.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_parts.h"
@@ -37,7 +38,7 @@ Json CanonicalConfigPart(const api::ClusterSpec& spec) {
   Json part = Json::object();
   for (const auto& [key, value] : spec.config) {
     const std::string canonical = api::CanonicalConfigValue(value);
-    if (!IsLiveKey(key) && canonical != value) part[key] = Digest(canonical);
+    if (!IsLiveKey(key) && !api::IsSecretConfigKey(key) && canonical != value) part[key] = Digest(canonical);
   }
   return part;
 }
@@ -142,14 +143,6 @@ void CompareConfig(const Json& before, const Json& wanted, std::vector<std::stri
   }
 }
 
-// Replaces each number with its string, so that `cpu: 1` and `cpu: "1"` compare equal.
-Json WithoutSpelling(Json value) {
-  if (value.is_number()) return api::CanonicalConfigValue(value.dump());
-  if (!value.is_structured()) return value;
-  for (Json& item : value) item = WithoutSpelling(std::move(item));
-  return value;
-}
-
 }  // namespace
 
 Json MadeOf(const Subject& subject, const Member& member, const ServiceFactsByName& services) {
@@ -200,7 +193,7 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const Json& w
       CompareConfig(before, wanted, &changes);
     } else if (key == "image" && was != value && was.is_string()) {
       changes.push_back(fmt::format("image {} to {}", was.get<std::string>(), value.get<std::string>()));
-    } else if (WithoutSpelling(was) != WithoutSpelling(value)) {
+    } else if (was != value && CanonicalSpecField(key, was) != CanonicalSpecField(key, value)) {
       changes.push_back(key == "defaultReplicas" ? "the default replication factor" : key);
     }
   }

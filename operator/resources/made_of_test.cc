@@ -193,5 +193,61 @@ TEST(MadeOfTest, AnotherSpellingRestartsNoBroker) {
             "config auto.create.topics.enable");
 }
 
+// Each pair consists of the content of two specs.
+using SpecPairs = std::vector<std::pair<std::string, std::string>>;
+
+TEST(MadeOfTest, EquivalentSpecsRestartNoBroker) {
+  const SpecPairs pairs = {
+      {R"("resources":{"requests":{"cpu":"1","memory":"1Gi"}})",
+       R"("resources":{"requests":{"cpu":"1000m","memory":"1024Mi"}})"},
+      {R"("resources":{"limits":{"cpu":0.5,"memory":1073741824}})",
+       R"("resources":{"limits":{"cpu":"+500m","memory":"1Gi"}})"},
+      {R"("resources":{"limits":{"memory":"1e9"}})",
+       R"("resources":{"limits":{"memory":"1G"},"requests":{"memory":"1000M"},"claims":[]})"},
+      {"", R"("resources":{"requests":{"cpu":0.1,"memory":"0.125Gi"},"limits":{}})"},
+      {"", R"("tolerations":[],"imagePullSecrets":[],"nodeSelector":{},"config":{},"livenessProbe":{})"},
+      {R"("tolerations":[{"key":"a","value":"b"},{"key":"c","operator":"Exists"}])",
+       R"("tolerations":[{"key":"c","operator":"Exists","value":"","effect":""},
+                         {"key":"a","operator":"Equal","value":"b"},{"key":"a","value":"b"}])"},
+      {"", R"("tolerations":[{"key":"node.kubernetes.io/not-ready","operator":"Exists","effect":"NoExecute",
+                              "tolerationSeconds":300}])"},
+      {R"("affinity":{"podAffinity":{},"x":{"values":["a","b"],"namespaces":[]}})",
+       R"("affinity":{"x":{"values":["b","a"]}})"},
+      {R"("topologySpreadConstraints":[{"maxSkew":1}])",
+       R"("topologySpreadConstraints":[{"maxSkew":1,"nodeAffinityPolicy":"Honor","nodeTaintsPolicy":"Ignore"}])"},
+      {R"("config":{"num.partitions":1000,"delete.topic.enable":true})",
+       R"("config":{"num.partitions":"1e3","delete.topic.enable":"TRUE"})"},
+      {R"("config":{"num.partitions":1e3})", R"("config":{"num.partitions":" +01000"})"}};
+  for (const auto& [one, other] : pairs) {
+    EXPECT_EQ(Changes(Made("{" + one + "}"), Made("{" + other + "}")), "") << other;
+    EXPECT_EQ(Changes(Made("{" + other + "}"), Made("{" + one + "}")), "") << other;
+  }
+  EXPECT_EQ(ChangesSince(kFirstController, ControllerMade(R"({"tolerations":[],
+      "dedicatedControllers":{"resources":{"limits":{"memory":"0.25Gi"}}}})")),
+            "");
+}
+
+TEST(MadeOfTest, SimilarSpecsWithAnotherMeaningRestartBrokers) {
+  const SpecPairs pairs = {
+      {R"("resources":{"requests":{"cpu":"100m"}})", R"("resources":{"requests":{"cpu":"200m"}})"},
+      {R"("resources":{"limits":{"memory":"1G"}})", R"("resources":{"limits":{"memory":"1Gi"}})"},
+      {R"("resources":{"limits":{"cpu":1}})", R"("resources":{"requests":{"cpu":1}})"},
+      {R"("tolerations":[{"key":"a"}])", R"("tolerations":[{"key":"a","operator":"Exists"}])"},
+      {R"("tolerations":[{"key":"a"}])", R"("tolerations":[{"key":"a","tolerationSeconds":0}])"},
+      {R"("affinity":{"x":{"key":"a"}})", R"("affinity":{"x":{"key":"a","namespaceSelector":{}}})"},
+      {R"("config":{"ssl.key.password":"007"})", R"("config":{"ssl.key.password":"7"})"},
+      {"", R"("resources":{})"},
+      {"", R"("affinity":{})"},
+      {"", R"("topologySpreadConstraints":[])"}};
+  for (const auto& [one, other] : pairs)
+    EXPECT_NE(Changes(Made("{" + one + "}"), Made("{" + other + "}")), "") << other;
+}
+
+TEST(MadeOfTest, AQuotedExponentReachesTheBrokerAsAnInteger) {
+  const Json object = k8s::ReadJson(R"({"spec":{"config":{"a":"6.048e+08","b":"1e-3","c.password":"1e3"}}})");
+  EXPECT_EQ(api::DecodeClusterSpec(object, api::UnknownFields::kFaults).value.config,
+            (api::StringPairs{{"a", "604800000"}, {"b", "1e-3"}, {"c.password", "1e3"}}));
+}
+
 }  // namespace
 }  // namespace dohle::resources
