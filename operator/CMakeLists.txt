@@ -16,7 +16,7 @@ dohle_library(operator
   DEPS reconcile_cluster reconcile_scalers reconcile_topics k8s operator_runtime http)
 
 dohle_library(operator_local_mode
-  SRCS local_commands.cc local_mode.cc
+  SRCS local_commands.cc local_delete.cc local_mode.cc
   DEPS operator operator_local kafka_client)
 
 dohle_library(operator_command_line SRCS command_line.cc DEPS base)

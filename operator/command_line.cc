@@ -107,8 +107,13 @@ Status TakeWords(const std::vector<std::string>& words, OperatorCommand& command
     DOHLE_RETURN_IF_ERROR(need(2, 2, "describe KIND NAME --local DIR"));
     command.action = Action::kDescribe;
   } else if (verb == "delete") {
-    DOHLE_RETURN_IF_ERROR(need(2, 2, "delete KIND NAME --local DIR"));
     command.action = Action::kDelete;
+    // A file name has an extension, and a kind has none.
+    if (words.size() == 2 && words[1].find('.') != std::string::npos) {
+      command.file = words[1];
+      return OkStatus();
+    }
+    DOHLE_RETURN_IF_ERROR(need(2, 2, "delete KIND NAME --local DIR, or delete FILE --local DIR"));
   } else if (verb == "check") {
     command.action = Action::kCheck;
     if (command.check_ready.empty() == command.check_bootstrap.empty()) {
@@ -174,7 +179,8 @@ std::string_view OperatorHelpText() {
   dohle-operator get KIND [NAME] --local DIR        shows resources (clusters, topics, pods, events, ...)
   dohle-operator describe KIND NAME --local DIR     shows one with its status and events
   dohle-operator apply FILE --local DIR             puts the file's resources into DIR
-  dohle-operator delete KIND NAME --local DIR       takes one out of DIR
+  dohle-operator delete KIND NAME --local DIR       deletes a resource and removes its document from DIR
+  dohle-operator delete FILE --local DIR            does the same for all resources that the file describes
   dohle-operator check --ready HOST:PORT            waits until it says so on /readyz, for 30 s
   dohle-operator check --bootstrap HOST:PORT [--topics A,B]    waits until it answers and they have leaders
   dohle-operator remove-finalizers [flags]          after uninstalling: lets Topics be deleted without an operator

@@ -20,6 +20,7 @@
 #include "operator/local/manifest_directory.h"
 #include "operator/local/schema_validator.h"
 #include "operator/local/yaml_document.h"
+#include "operator/local_delete.h"
 #include "operator/local_mode.h"
 
 namespace dohle {
@@ -38,10 +39,10 @@ std::string Lower(std::string text) {
 }
 
 // "topic", "Topic", "topics": all mean Topic.
-StatusOr<std::string> KindCalled(const std::string& word) {
+StatusOr<const local::Kind*> KindCalled(const std::string& word) {
   for (const local::Kind& kind : local::AllKinds()) {
     if (Lower(word) == Lower(std::string(kind.resource.kind)) || Lower(word) == kind.resource.plural) {
-      return std::string(kind.resource.kind);
+      return &kind;
     }
   }
   return MakeStatus(StatusCode::kInvalidArgument,
@@ -129,8 +130,7 @@ std::set<std::string> Described(const std::vector<local::YamlDocument>& document
   return objects;
 }
 
-// What a file of the directory describes is deleted, with its data, once the file doesn't any more. kubectl's
-// apply deletes nothing, so a file that happens to have the same name mustn't either.
+// Refuses to replace a file of the same name if that would leave resources without a manifest.
 Status CheckNothingIsLost(env::FileSystem& files, const std::string& there, const std::string& file,
                           const std::vector<local::YamlDocument>& documents) {
   const StatusOr<std::string> text = files.ReadWhole(there);
@@ -141,15 +141,15 @@ Status CheckNothingIsLost(env::FileSystem& files, const std::string& there, cons
   local::ParseYaml(*text, &before, &faults);
   if (!faults.empty()) {
     return MakeStatus(StatusCode::kFailedPrecondition,
-                      "{}:{}: {}; mend or remove that file first: what it describes might be deleted", there,
-                      faults[0].line, faults[0].sentence);
+                      "{}:{}: {}; correct or remove that file first, because it may describe other resources",
+                      there, faults[0].line, faults[0].sentence);
   }
   std::set<std::string> lost = Described(before);
   for (const std::string& object : Described(documents)) lost.erase(object);
   if (lost.empty()) return OkStatus();
   return MakeStatus(StatusCode::kFailedPrecondition,
-                    "{} describes {}, which {} doesn't: replacing it would delete that with its data. Give "
-                    "your file another name, or take out first what is to go, with `dohle-operator delete`",
+                    "{} describes {}, which {} does not. Give your file another name, or delete those "
+                    "resources first with `dohle-operator delete`.",
                     there, fmt::join(lost, ", "), file);
 }
 
@@ -185,42 +185,21 @@ StatusOr<std::string> Apply(env::FileSystem& files, const std::string& file, con
   DOHLE_RETURN_IF_ERROR(CheckSpecs(file, documents));
   const size_t slash = file.rfind('/');
   const std::string name = slash == std::string::npos ? file : file.substr(slash + 1);
-  if (!name.ends_with(".yaml") && !name.ends_with(".yml")) {
-    return MakeStatus(StatusCode::kInvalidArgument, "{} isn't called .yaml or .yml", file);
+  if (!local::IsManifestName(name)) {
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "The name of {} must end in .yaml, .yml or .json and must not start with a dot.", file);
   }
   const std::string there = env::JoinPath(directory, name);
   DOHLE_RETURN_IF_ERROR(CheckNothingIsLost(files, there, file, documents));
   DOHLE_RETURN_IF_ERROR(files.CreateDirectories(directory));
   DOHLE_RETURN_IF_ERROR(files.WriteWhole(there, text));
-  return fmt::format("{} resources are in {}\n", documents.size(), there);
-}
-
-bool SaysNothing(const std::string& text) {
-  std::vector<local::YamlDocument> documents;
-  std::vector<local::YamlFault> faults;
-  local::ParseYaml(text, &documents, &faults);
-  return documents.empty() && faults.empty();
-}
-
-StatusOr<std::string> Delete(env::FileSystem& files, const std::string& kind, const std::string& name,
-                             const std::string& directory) {
-  DOHLE_ASSIGN_OR_RETURN(const auto entries, files.List(directory));
-  for (const env::DirectoryEntry& entry : entries) {
-    if (!entry.name.ends_with(".yaml") && !entry.name.ends_with(".yml")) continue;
-    const std::string path = env::JoinPath(directory, entry.name);
-    DOHLE_ASSIGN_OR_RETURN(const std::string text, files.ReadWhole(path));
-    const StatusOr<std::string> rest = WithoutObject(text, kind, name);
-    if (!rest.ok()) continue;
-    // What came from a file that is there and says nothing stays.
-    if (SaysNothing(*rest)) {
-      DOHLE_RETURN_IF_ERROR(files.Remove(path));
-      return fmt::format("{} {} is taken out of {}, which had nothing else and is removed\n", kind, name,
-                         path);
-    }
-    DOHLE_RETURN_IF_ERROR(files.WriteWhole(path, *rest));
-    return fmt::format("{} {} is taken out of {}\n", kind, name, path);
+  std::string report;
+  for (const local::YamlDocument& document : documents) {
+    for (const local::YamlFault& warning : document.warnings)
+      report +=
+          local::ToString(local::ManifestFault{file, warning.line, warning.field, warning.sentence}) + "\n";
   }
-  return MakeStatus(StatusCode::kNotFound, "no file in {} describes a {} called {}", directory, kind, name);
+  return report + fmt::format("{} resources are in {}\n", documents.size(), there);
 }
 
 // Asks once; OK is a line to print.
@@ -254,47 +233,22 @@ env::Task<StatusOr<std::string>> CheckTopics(kafka::client::Admin* admin, std::s
 
 }  // namespace
 
-StatusOr<std::string> WithoutObject(const std::string& text, const std::string& kind,
-                                    const std::string& name) {
-  std::vector<local::YamlDocument> documents;
-  std::vector<local::YamlFault> faults;
-  local::ParseYaml(text, &documents, &faults);
-  const auto found =
-      std::find_if(documents.begin(), documents.end(), [&](const local::YamlDocument& document) {
-        return FindString(*document.value, "kind") == kind &&
-               FindString(*document.value, "metadata.name") == name;
-      });
-  if (found == documents.end()) return MakeStatus(StatusCode::kNotFound, "not in here");
-  // By lines: from the separator before it, or the start, to the separator behind it, or the end.
-  std::vector<std::string> lines;
-  for (size_t begin = 0; begin < text.size();) {
-    const size_t end = std::min(text.find('\n', begin), text.size() - 1);
-    lines.push_back(text.substr(begin, end + 1 - begin));
-    begin = end + 1;
-  }
-  const auto separates = [&](size_t i) { return lines[i].starts_with("---"); };
-  size_t first = static_cast<size_t>(found->line) - 1;
-  while (first > 0 && !separates(first)) --first;
-  size_t last = static_cast<size_t>(found->line);
-  while (last < lines.size() && !separates(last)) ++last;
-  std::string rest;
-  for (size_t i = 0; i < lines.size(); ++i) {
-    if (i < first || i >= last) rest += lines[i];
-  }
-  return rest;
-}
-
 env::Task<StatusOr<std::string>> RunLocalCommand(env::Env* env, OperatorCommand command,
                                                  std::string directory, std::string data_directory) {
   using Action = OperatorCommand::Action;
   if (command.action == Action::kApply) co_return Apply(env->file_system, command.file, directory);
-  const StatusOr<std::string> kind = KindCalled(command.kind);
-  if (!kind.ok()) co_return kind.status();
-  if (command.action == Action::kDelete) co_return Delete(env->file_system, *kind, command.name, directory);
-  const StatusOr<Json> objects = co_await ReadObjects(env, data_directory);
+  const StatusOr<const local::Kind*> kind = KindCalled(command.kind);
+  if (!kind.ok() && command.file.empty()) co_return kind.status();
+  StatusOr<Json> objects = co_await ReadObjects(env, data_directory);
+  if (command.action == Action::kDelete) {
+    if (!objects.ok()) objects = Json();
+    if (!command.file.empty()) co_return DeleteLocalManifest(*env, directory, *objects, command.file);
+    co_return DeleteLocalResource(*env, directory, *objects, **kind, command.name);
+  }
   if (!objects.ok()) co_return objects.status();
-  if (command.action == Action::kGet) co_return ListText(*objects, *kind, command.name);
-  co_return Description(*objects, *kind, command.name);
+  const std::string kind_name((*kind)->resource.kind);
+  if (command.action == Action::kGet) co_return ListText(*objects, kind_name, command.name);
+  co_return Description(*objects, kind_name, command.name);
 }
 
 env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command) {

@@ -1,8 +1,7 @@
 // get, describe, apply and delete on a local operator: what kubectl is elsewhere.
 //
-// What is wished for is the directory of manifests: apply and delete change its files, whether an operator
-// runs or not. Apply deletes nothing: it refuses to replace a file that describes more. What there is is
-// asked of the operator that runs. On the first executor.
+// `apply` and `delete` change the manifest directory, so they also work while no operator runs. `get` and
+// `describe` ask the running operator. The functions must be called on the first executor.
 #pragma once
 
 #include <string>
@@ -20,9 +19,5 @@ env::Task<StatusOr<std::string>> RunLocalCommand(env::Env* env, OperatorCommand 
 
 // `helm test` and scripts: waits at most 30 s for what `command` asks; a line to print.
 env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command);
-
-// Pure: `text` without the document that describes the object; nothing if it has none.
-StatusOr<std::string> WithoutObject(const std::string& text, const std::string& kind,
-                                    const std::string& name);
 
 }  // namespace dohle

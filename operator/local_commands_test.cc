@@ -3,67 +3,27 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <nlohmann/json.hpp>
+
 #include "lib/env/sim/run_in_world.h"
+#include "operator/local/deletion_request.h"
+#include "operator/local_delete.h"
 
 namespace dohle {
 namespace {
 
 using ::testing::HasSubstr;
 
-constexpr const char* kFirst = "# The cluster.\nkind: Cluster\nmetadata: {name: a}\n";
-constexpr const char* kMiddle = "kind: Topic\nmetadata:\n  name: b  # of ours\n";
-constexpr const char* kLast = "# At the end.\nmetadata: {name: c}\nkind: Topic\n";
-
-std::string Whole() { return std::string(kFirst) + "---\n" + kMiddle + "---\n" + kLast; }
-
-std::string Without(const std::string& text, const char* kind, const char* name) {
-  const StatusOr<std::string> rest = WithoutObject(text, kind, name);
-  return rest.ok() ? *rest : "FAILED " + std::string(Message(rest.status()));
-}
-
-TEST(WithoutObject, TakesTheFirstDocument) {
-  EXPECT_EQ(Without(Whole(), "Cluster", "a"), std::string("---\n") + kMiddle + "---\n" + kLast);
-}
-
-TEST(WithoutObject, TakesOneInTheMiddle) {
-  EXPECT_EQ(Without(Whole(), "Topic", "b"), std::string(kFirst) + "---\n" + kLast);
-}
-
-TEST(WithoutObject, TakesTheLast) {
-  EXPECT_EQ(Without(Whole(), "Topic", "c"), std::string(kFirst) + "---\n" + kMiddle);
-  const std::string unended = Whole().substr(0, Whole().size() - 1);
-  EXPECT_EQ(Without(unended, "Topic", "c"), std::string(kFirst) + "---\n" + kMiddle);
-}
-
-TEST(WithoutObject, LeavesNothingOfTheOnlyOne) {
-  EXPECT_EQ(Without(kFirst, "Cluster", "a"), "");
-  EXPECT_EQ(Without(std::string("---\n") + kFirst, "Cluster", "a"), "");
-}
-
-// Windows' line ends, and a comment behind the separator.
-TEST(WithoutObject, KnowsSeparatorsByTheirStart) {
-  EXPECT_EQ(
-      Without("kind: Topic\r\nmetadata: {name: a}\r\n--- # next\r\nkind: Topic\r\nmetadata: {name: b}\r\n",
-              "Topic", "b"),
-      "kind: Topic\r\nmetadata: {name: a}\r\n");
-}
-
-TEST(WithoutObject, SaysThatItIsAbsent) {
-  for (const char* text : {"", "# nothing\n", "---\n---\n", "- a list\n", "kind: [", "7\n"}) {
-    EXPECT_EQ(WithoutObject(text, "Topic", "a").status().code(), StatusCode::kNotFound) << text;
-  }
-  EXPECT_EQ(WithoutObject(Whole(), "Topic", "a").status().code(), StatusCode::kNotFound);
-}
-
 // Files of a simulated machine, with manifests in /d.
 class FileCommandsTest : public ::testing::Test {
  protected:
   FileCommandsTest() {
-    for (const char* directory : {"/a", "/b"}) EXPECT_TRUE(files_.CreateDirectories(directory).ok());
+    for (const char* directory : {"/a", "/b", "/d"}) EXPECT_TRUE(files_.CreateDirectories(directory).ok());
   }
 
   static std::string Topic(const std::string& name) {
-    return "kind: Topic\nmetadata: {name: " + name + "}\n";
+    return "apiVersion: dohle.dev/v1alpha1\nkind: Topic\nmetadata: {name: " + name +
+           "}\nspec: {cluster: c}\n";
   }
   void Write(const std::string& path, const std::string& text) {
     ASSERT_TRUE(files_.WriteWhole(path, text).ok());
@@ -88,6 +48,13 @@ class FileCommandsTest : public ::testing::Test {
     command.name = name;
     return Run(command);
   }
+  // Returns "NAMESPACE/NAME=UID " for each deletion that has been requested since the last call.
+  std::string Requested() {
+    std::string text;
+    for (const local::DeletionRequest& request : local::TakeDeletionRequests(node_.env(), "/d"))
+      text += request.name.ns + "/" + request.name.name + "=" + request.uid + " ";
+    return text;
+  }
   std::string There() { return files_.ReadWhole("/d/topics.yaml").value_or("NOTHING"); }
 
   env::SimWorld world_{1};
@@ -101,7 +68,7 @@ TEST_F(FileCommandsTest, ApplyDeletesNothing) {
   Write("/b/topics.yaml", Topic("b") + "---\n" + Topic("c"));
   EXPECT_THAT(Apply("/a/topics.yaml"), HasSubstr("2 resources are in /d/topics.yaml"));
   EXPECT_THAT(Apply("/b/topics.yaml"),
-              HasSubstr("REFUSED /d/topics.yaml describes Topic a, which /b/topics.yaml doesn't"));
+              HasSubstr("REFUSED /d/topics.yaml describes Topic a, which /b/topics.yaml does not"));
   EXPECT_EQ(There(), first);
   Write("/b/topics.yaml", first + "---\n" + Topic("c"));
   EXPECT_THAT(Apply("/b/topics.yaml"), HasSubstr("3 resources"));
@@ -122,16 +89,63 @@ TEST_F(FileCommandsTest, ApplyReplacesNoFileThatCannotBeRead) {
   Write("/b/topics.yaml", Topic("a"));
   EXPECT_THAT(Apply("/b/topics.yaml"), HasSubstr("1 resources"));
   Write("/d/topics.yaml", Topic("a") + "---\nkind: [");
-  EXPECT_THAT(Apply("/b/topics.yaml"), HasSubstr("mend or remove that file first"));
+  EXPECT_THAT(Apply("/b/topics.yaml"), HasSubstr("correct or remove that file first"));
 }
 
 TEST_F(FileCommandsTest, DeleteRemovesAFileThatItEmpties) {
   Write("/a/topics.yaml", "# Ours.\n---\n" + Topic("a") + "---\n" + Topic("b"));
   EXPECT_THAT(Apply("/a/topics.yaml"), HasSubstr("2 resources"));
-  EXPECT_EQ(Delete("a"), "Topic a is taken out of /d/topics.yaml\n");
+  EXPECT_EQ(Delete("a"), "Updated /d/topics.yaml.\nTopic a will be deleted when the operator starts.\n");
   EXPECT_EQ(There(), "# Ours.\n---\n" + Topic("b"));
-  EXPECT_THAT(Delete("b"), HasSubstr("Topic b is taken out of /d/topics.yaml, which had nothing else"));
+  EXPECT_EQ(Requested(), "default/a= ");
+  EXPECT_THAT(Delete("b"), HasSubstr("Removed /d/topics.yaml, which described nothing else."));
   EXPECT_EQ(There(), "NOTHING");
+  EXPECT_EQ(Requested(), "default/b= ");
+}
+
+TEST_F(FileCommandsTest, DeleteLeavesTheOtherDocumentsAsTheyAre) {
+  const std::string sections[] = {"# First.\n" + Topic("a"), "--- # Second.\r\n" + Topic("b"),
+                                  "---\nkind: [\n", "---\n" + Topic("c") + "# The end."};
+  const std::string whole = sections[0] + sections[1] + sections[2] + sections[3];
+  for (const auto& [name, index] : {std::pair("a", 0), std::pair("b", 1), std::pair("c", 3)}) {
+    Write("/d/topics.yaml", whole);
+    EXPECT_THAT(Delete(name), HasSubstr("will be deleted"));
+    EXPECT_EQ(There(), std::string(whole).erase(whole.find(sections[index]), sections[index].size()));
+  }
+}
+
+TEST_F(FileCommandsTest, DeleteDistinguishesNamespaces) {
+  Write("/d/topics.yaml", Topic("a, namespace: shop"));
+  EXPECT_THAT(Delete("a"), HasSubstr("REFUSED No file in /d describes the Topic a"));
+  EXPECT_EQ(Requested(), "");
+  EXPECT_THAT(Delete("shop/a"), HasSubstr("Topic shop/a will be deleted"));
+  EXPECT_EQ(Requested(), "shop/a= ");
+}
+
+TEST_F(FileCommandsTest, DeleteDoesNotCutAListApart) {
+  const std::string list =
+      "apiVersion: dohle.dev/v1alpha1\nkind: TopicList\nitems:\n- metadata: {name: a}\n- metadata: {name: "
+      "b}\n";
+  Write("/d/topics.yaml", list);
+  EXPECT_THAT(Delete("a"), HasSubstr("REFUSED /d/topics.yaml:4: The resource cannot be removed"));
+  EXPECT_EQ(There(), list);
+  EXPECT_EQ(Requested(), "");
+  OperatorCommand whole_file;
+  whole_file.action = OperatorCommand::Action::kDelete;
+  whole_file.file = "/d/topics.yaml";
+  EXPECT_THAT(Run(whole_file), HasSubstr("Removed /d/topics.yaml"));
+  EXPECT_EQ(Requested(), "default/a= default/b= ");
+}
+
+TEST_F(FileCommandsTest, DeleteFindsAResourceWithoutAManifest) {
+  const k8s::Json stored = k8s::ReadJson(R"([{"apiVersion": "dohle.dev/v1alpha1", "kind": "Topic",
+      "metadata": {"name": "a", "namespace": "default", "uid": "u"}}])");
+  const local::Kind& topics = *local::FindKind(k8s::kTopics);
+  EXPECT_EQ(DeleteLocalResource(node_.env(), "/d", stored, topics, "b").status().code(),
+            StatusCode::kNotFound);
+  EXPECT_EQ(DeleteLocalResource(node_.env(), "/d", stored, topics, "a").value_or(""),
+            "Topic a will be deleted.\n");
+  EXPECT_EQ(Requested(), "default/a=u ");
 }
 
 }  // namespace

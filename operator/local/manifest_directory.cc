@@ -5,6 +5,7 @@
 #include <set>
 #include <tuple>
 
+#include "absl/strings/ascii.h"
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
 #include "operator/local/field_fault.h"
@@ -15,11 +16,7 @@ namespace {
 using k8s::Json;
 
 constexpr int kAppliesInTurn = 50;
-
-bool IsManifest(const env::DirectoryEntry& entry) {
-  const std::string& name = entry.name;
-  return !entry.is_directory && !name.starts_with('.') && (name.ends_with(".yaml") || name.ends_with(".yml"));
-}
+constexpr size_t kMaxListedKeptResources = 20;
 
 // The path that begins a message of the API, as in "metadata.name: Invalid value: ...".
 std::string FieldAtBegin(std::string_view message) {
@@ -36,11 +33,28 @@ bool MayPass(const Status& status) {
          status.code() == StatusCode::kResourceExhausted;
 }
 
+std::string KeptNotice(const Kind& kind, const k8s::ObjectName& name, const std::string& directory) {
+  return fmt::format(
+      "{0} {1} is kept, although no manifest describes it any more. Restore its document, or delete it with "
+      "`dohle-operator delete {2} {1} --local {3}`.",
+      kind.resource.kind, CommandLineName(name), absl::AsciiStrToLower(std::string(kind.resource.kind)),
+      directory);
+}
+
 }  // namespace
 
 std::string ToString(const ManifestFault& fault) {
   return fmt::format("{}:{}: {}{}{}", fault.file, fault.line, fault.field, fault.field.empty() ? "" : ": ",
                      fault.sentence);
+}
+
+bool IsManifestName(std::string_view name) {
+  return !name.starts_with('.') &&
+         (name.ends_with(".yaml") || name.ends_with(".yml") || name.ends_with(".json"));
+}
+
+std::string CommandLineName(const k8s::ObjectName& name) {
+  return name.ns.empty() || name.ns == "default" ? name.name : name.ns + "/" + name.name;
 }
 
 ManifestDirectory::ManifestDirectory(env::Env& env, k8s::Client& client, std::string directory,
@@ -68,18 +82,20 @@ bool ManifestDirectory::Scan() {
   bool changed = !std::exchange(looked_, true);
   std::set<std::string> seen;
   for (const env::DirectoryEntry& entry : *entries) {
-    if (!IsManifest(entry)) continue;
+    if (entry.is_directory || !IsManifestName(entry.name)) continue;
     if (seen.size() == kMaxManifestFiles) {
-      // Those beyond aren't gone: nothing is deleted for it.
       directory_fault_ = fmt::format("more than {} files: put several resources into one", kMaxManifestFiles);
       break;
     }
-    // One that is listed and isn't there is a link to what is away: a fault, which deletes nothing.
+    // A dangling link has no signature, and ReadFile reports it.
     const auto signature = SignatureOf(env::JoinPath(directory_, entry.name));
     seen.insert(entry.name);
     const auto known = files_.find(entry.name);
     const auto now = signature.ok() ? *signature : std::make_pair(int64_t{-1}, uint64_t{0});
-    if (known != files_.end() && known->second.signature == now) continue;
+    if (known != files_.end() && known->second.signature == now) {
+      known->second.postponed = false;
+      continue;
+    }
     File file = ReadFile(entry.name);
     file.signature = now;
     if (known != files_.end()) KeepSettled(known->second, file);
@@ -89,7 +105,7 @@ bool ManifestDirectory::Scan() {
   changed |= std::erase_if(files_, [&](const auto& file) { return !seen.contains(file.first); }) > 0;
   if (changed) {
     FindDuplicates();
-    vanished_to_delete_ = true;
+    kept_is_stale_ = true;
   }
   return changed;
 }
@@ -122,6 +138,7 @@ ManifestDirectory::File ManifestDirectory::ReadFile(const std::string& name) con
     file.faults.push_back({name, 1, "", std::string(Message(text.status()))});
     return file;
   }
+  file.postponed = !text->ends_with('\n');
   std::vector<YamlFault> faults;
   ParseYaml(*text, [&](YamlDocument document) { AddItem(name, std::move(document), file); }, &faults);
   for (const YamlFault& fault : faults)
@@ -135,6 +152,8 @@ void ManifestDirectory::AddItem(const std::string& name, YamlDocument document, 
   const auto fault = [&](const std::string& field, std::string sentence) {
     file.faults.push_back({name, document.LineOf(field), field, std::move(sentence)});
   };
+  for (const YamlFault& warning : document.warnings)
+    file.faults.push_back({name, warning.line, warning.field, warning.sentence});
   if (!value.is_object()) return fault("", "an object is expected, with apiVersion, kind, metadata and spec");
   const std::string api_version = k8s::FindString(value, "apiVersion");
   const std::string kind_name = k8s::FindString(value, "kind");
@@ -150,6 +169,9 @@ void ManifestDirectory::AddItem(const std::string& name, YamlDocument document, 
   Json object = value;
   if (kind->resource.namespaced && k8s::FindString(object, "metadata.namespace").empty())
     object["metadata"]["namespace"] = namespace_;
+  // The garbage collector would delete a resource whose owner does not exist.
+  if (object["metadata"].erase("ownerReferences") > 0)
+    fault("metadata.ownerReferences", "The field is ignored in local mode. Remove it.");
   Json& annotations = object["metadata"]["annotations"];
   if (!annotations.is_object() && !annotations.is_null())
     return fault("metadata.annotations", "Invalid value: must be a map");
@@ -216,79 +238,76 @@ env::Task<bool> ManifestDirectory::IsBeingDeleted(Key key) {
   co_return stored.ok() && k8s::Find(*stored, "metadata.deletionTimestamp") != nullptr;
 }
 
-env::Task<void> ManifestDirectory::DeleteVanished() {
-  vanished_to_delete_ = false;
-  held_back_ = 0;
-  std::set<Key> mentioned;
-  std::set<std::string> unclear;  // who knows what a file with a mistake would have said
-  for (auto& [name, file] : files_) {
-    file.kept = 0;
-    if (!file.faults.empty()) unclear.insert(name);
-    for (const Item& item : file.items) mentioned.insert(item.key);
+std::set<ManifestDirectory::Key> ManifestDirectory::DescribedResources() const {
+  std::set<Key> described;
+  for (const auto& [name, file] : files_) {
+    for (const Item& item : file.items) described.insert(item.key);
   }
+  return described;
+}
+
+env::Task<void> ManifestDirectory::DeleteRequested(std::vector<DeletionRequest> requests) {
+  kept_is_stale_ = true;
+  const std::set<Key> described = DescribedResources();
+  for (const DeletionRequest& request : requests) {
+    const std::string what = fmt::format("{} {}", request.kind->resource.kind, k8s::ToString(request.name));
+    // The command has removed the document, so the user has put it back since then.
+    if (described.contains({request.kind, request.name})) {
+      log::Warning("manifests", "{} is not deleted, because a manifest describes it again.", what);
+      continue;
+    }
+    k8s::DeleteOptions options;
+    if (!request.uid.empty()) options.uid = request.uid;
+    const Status deleted = co_await client_.Delete(request.kind->resource, request.name, options);
+    if (deleted.ok()) {
+      log::Info("manifests", "Deleted {} as requested.", what);
+    } else if (!absl::IsNotFound(deleted)) {
+      log::Warning("manifests", "Cannot delete {}: {}. Repeat the command.", what, Message(deleted));
+    }
+  }
+}
+
+env::Task<void> ManifestDirectory::FindKeptResources() {
+  kept_is_stale_ = false;
+  kept_.clear();
+  size_t count = 0;
+  const std::set<Key> described = DescribedResources();
   for (const Kind& kind : AllKinds()) {
     k8s::ListOptions options;
     do {
       const StatusOr<k8s::ListPage> page = co_await client_.List(kind.resource, options);
       if (!page.ok()) {
-        vanished_to_delete_ = true;
+        kept_is_stale_ = true;
         break;
       }
       for (const Json& object : page->items) {
-        const Json* annotations = k8s::Find(object, "metadata.annotations");
-        if (annotations == nullptr || !annotations->is_object()) continue;
-        const auto file = annotations->find(kManifestAnnotation);
-        const k8s::ObjectName name{k8s::FindString(object, "metadata.namespace"),
-                                   k8s::FindString(object, "metadata.name")};
-        const bool deleting = k8s::Find(object, "metadata.deletionTimestamp") != nullptr;
-        if (file == annotations->end() || !file->is_string() || deleting) continue;
-        if (mentioned.contains({&kind, name}) || unclear.contains(file->get<std::string>())) continue;
-        // It may have been moved to a file with a mistake.
-        if (!unclear.empty()) {
-          ++held_back_;
-          continue;
-        }
-        // Whoever wants all of it gone removes the file; an empty one is more often a mishap.
-        const auto source = files_.find(file->get<std::string>());
-        if (source != files_.end() && source->second.items.empty()) {
-          ++source->second.kept;
-          continue;
-        }
-        k8s::DeleteOptions precondition;
-        precondition.uid = k8s::FindString(object, "metadata.uid");
-        const Status deleted = co_await client_.Delete(kind.resource, name, precondition);
-        log::Info("manifests", "{} {} is in no manifest any more: {}", kind.resource.kind,
-                  k8s::ToString(name), deleted.ok() ? "deleted" : std::string(Message(deleted)));
-        if (!deleted.ok() && MayPass(deleted)) vanished_to_delete_ = true;
+        const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(object);
+        if (!meta.ok() || meta->deleting() || described.contains({&kind, meta->name})) continue;
+        const std::string file(meta->Annotation(kManifestAnnotation));
+        if (file.empty() || ++count > kMaxListedKeptResources) continue;
+        kept_.push_back({file, 1, "", KeptNotice(kind, meta->name, directory_)});
       }
       options.continue_token = page->continue_token;
     } while (!options.continue_token.empty());
+  }
+  if (count > kept_.size()) {
+    kept_.push_back({directory_, 1, "",
+                     fmt::format("In total, {} resources are kept that no manifest describes.", count)});
   }
 }
 
 void ManifestDirectory::TellFaults() {
   faults_.clear();
   if (!directory_fault_.empty()) faults_.push_back({directory_, 1, "", directory_fault_});
-  if (held_back_ > 0) {
-    faults_.push_back({directory_, 1, "",
-                       fmt::format("what is in no file any more ({} resources) is deleted once no file has a "
-                                   "mistake that may hide it",
-                                   held_back_)});
-  }
   for (const auto& [name, file] : files_) {
     std::vector<ManifestFault> of_file = file.faults;
-    if (file.kept > 0) {
-      of_file.push_back({name, 1, "",
-                         fmt::format("describes nothing any more; what came from it stays ({} resources): "
-                                     "remove the file to delete that",
-                                     file.kept)});
-    }
     for (const Item& item : file.items) of_file.insert(of_file.end(), item.faults.begin(), item.faults.end());
     std::sort(of_file.begin(), of_file.end(), [](const ManifestFault& a, const ManifestFault& b) {
       return std::tie(a.line, a.field, a.sentence) < std::tie(b.line, b.field, b.sentence);
     });
     faults_.insert(faults_.end(), of_file.begin(), of_file.end());
   }
+  faults_.insert(faults_.end(), kept_.begin(), kept_.end());
   std::string all;
   for (const ManifestFault& fault : faults_) all += ToString(fault) + "\n";
   if (std::exchange(told_, all) != all) on_faults_(faults_);
@@ -296,12 +315,19 @@ void ManifestDirectory::TellFaults() {
 
 env::Task<void> ManifestDirectory::Synchronise() {
   const std::string fault_before = directory_fault_;
+  // The requests are taken first, so that the scan sees the edits that the command made before storing them.
+  std::vector<DeletionRequest> requests = TakeDeletionRequests(env_, directory_);
   const bool changed = Scan();
-  if (done_ && !changed && directory_fault_ == fault_before) co_return;
+  if (done_ && !changed && requests.empty() && directory_fault_ == fault_before) co_return;
   done_ = false;
+  if (!requests.empty()) co_await DeleteRequested(std::move(requests));
   bool settled = true;
   int applied = 0;
   for (auto& [name, file] : files_) {
+    if (file.postponed) {
+      settled = false;
+      continue;
+    }
     for (Item& item : file.items) {
       if (item.settled) continue;
       co_await ApplyItem(name, item);
@@ -312,8 +338,9 @@ env::Task<void> ManifestDirectory::Synchronise() {
       if (stopped) co_return;
     }
   }
-  if (!changed && vanished_to_delete_ && directory_fault_.empty()) co_await DeleteVanished();
-  done_ = settled && !vanished_to_delete_;
+  // A file that is being rewritten lacks documents for a moment, which is not worth a notice.
+  if (!changed && kept_is_stale_ && directory_fault_.empty()) co_await FindKeptResources();
+  done_ = settled && !kept_is_stale_;
   TellFaults();
 }
 

@@ -1,23 +1,25 @@
-// A directory of YAML files as the wish of what the store is to have: `kubectl apply` of all of it, again and
-// again. What is written into the directory is applied by the field manager "local-manifests"; what came from
-// it and vanishes is deleted, unless a file can't be read just now, or its own says nothing at all. One
-// executor.
+// Applies a directory of manifests to the store, like a repeated `kubectl apply`, with the field manager
+// "local-manifests". All calls must come from one executor.
 //
-// Files are written while they are read: one that is made anew is empty first, and an editor may remove it
-// for a moment. So what vanishes is deleted once a second look finds the directory as the first one did.
+// The content of the files never deletes anything, because a missing document cannot be told from a typo, a
+// half-written file or a move between files. A resource that no manifest describes is kept and reported. Only
+// a deletion request (deletion_request.h) deletes a resource.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "lib/env/env.h"
 #include "lib/env/stop_signal.h"
 #include "operator/k8s/client.h"
+#include "operator/local/deletion_request.h"
 #include "operator/local/kinds.h"
 #include "operator/local/yaml_document.h"
 
@@ -38,6 +40,11 @@ struct ManifestFault {
 // "FILE:LINE: FIELD: sentence"
 std::string ToString(const ManifestFault& fault);
 
+// Returns true if a file with this name is read as a manifest.
+bool IsManifestName(std::string_view name);
+// Returns the name as `dohle-operator delete` takes it: NAME in the default namespace, else NAMESPACE/NAME.
+std::string CommandLineName(const k8s::ObjectName& name);
+
 class ManifestDirectory {
  public:
   // Told what is wrong whenever that changes; empty: nothing any more.
@@ -47,8 +54,7 @@ class ManifestDirectory {
   ManifestDirectory(env::Env& env, k8s::Client& client, std::string directory, OnFaults on_faults,
                     std::string ns = "default");
 
-  // Reads the directory, if it has changed, and brings the store to it; deletes if it hasn't changed since
-  // the last time. The directory needn't exist.
+  // Applies the files that have changed, and carries out the deletion requests. The directory need not exist.
   env::Task<void> Synchronise();
   // Does so every kManifestPollInterval until Stop. Once.
   env::Task<void> Run();
@@ -71,7 +77,9 @@ class ManifestDirectory {
     std::pair<int64_t, uint64_t> signature;  // modification time, size
     std::vector<Item> items;
     std::vector<ManifestFault> faults;  // of what became no item
-    int kept = 0;                       // objects that came from it and stay, though it has no item any more
+    // True until the next scan if the last line is incomplete. The file may be half written, and a truncated
+    // number such as a retention time is still valid.
+    bool postponed = false;
   };
 
   // True: something changed.
@@ -85,7 +93,10 @@ class ManifestDirectory {
   void FindDuplicates();
   env::Task<void> ApplyItem(const std::string& name, Item& item);
   env::Task<bool> IsBeingDeleted(Key key);
-  env::Task<void> DeleteVanished();
+  std::set<Key> DescribedResources() const;
+  env::Task<void> DeleteRequested(std::vector<DeletionRequest> requests);
+  // Fills in `kept_`.
+  env::Task<void> FindKeptResources();
   void TellFaults();
 
   env::Env& env_;
@@ -95,8 +106,8 @@ class ManifestDirectory {
   const std::string namespace_;
   std::map<std::string, File> files_;
   bool looked_ = false;
-  bool vanished_to_delete_ = true;  // at the start: what vanished while nobody looked
-  int held_back_ = 0;               // that vanished and aren't deleted while a file has a mistake
+  bool kept_is_stale_ = true;
+  std::vector<ManifestFault> kept_;  // Notices about the resources that no manifest describes any more.
   bool done_ = false;  // until a file changes: thousands of objects aren't gone through for nothing
   std::vector<ManifestFault> faults_;
   std::string directory_fault_;

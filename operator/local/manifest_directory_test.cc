@@ -1,5 +1,6 @@
 #include "operator/local/manifest_directory.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
@@ -50,6 +51,10 @@ class ManifestDirectoryTest : public StoreTest {
     EXPECT_TRUE(Do(run(manifests_.get())));
     world().RunFor(absl::Milliseconds(10));  // so that the next file has another time
   }
+  void RequestDeletion(const std::string& topic, const std::string& uid = "") {
+    const std::vector<DeletionRequest> requests = {{FindKind(k8s::kTopics), {"default", topic}, uid}};
+    ASSERT_TRUE(StoreDeletionRequests(node().env(), "/manifests", requests).ok());
+  }
   // "NAME=PARTITIONS ..."
   std::string Topics() {
     std::string topics;
@@ -75,13 +80,73 @@ TEST_F(ManifestDirectoryTest, TheStoreFollowsTheDirectory) {
   Write("a.yaml", Topic("a", 3));
   Write("c.yml", Topic("c", 1));
   Synchronise();
-  EXPECT_EQ(Topics(), "a=3 b=2 c=1 ") << "b may be on its way";
+  EXPECT_EQ(Topics(), "a=3 b=2 c=1 ");
+  Write("d.json", R"({"apiVersion": "dohle.dev/v1alpha1", "kind": "Topic", "metadata": {"name": "d"},
+                      "spec": {"partitions": 4}})");
+  for (int i = 0; i < 2; ++i) Synchronise();
+  EXPECT_EQ(Topics(), "a=3 b=2 c=1 d=4 ");
+}
+
+TEST_F(ManifestDirectoryTest, AResourceWithoutAManifestIsKeptUntilItsDeletionIsRequested) {
+  Write("a.yaml", Topic("orders", 1));
   Synchronise();
-  EXPECT_EQ(Topics(), "a=3 c=1 ");
+  Write("a.yaml", Topic("order", 1));
+  for (int i = 0; i < 3; ++i) Synchronise();
+  EXPECT_EQ(Topics(), "order=1 orders=1 ");
+  EXPECT_EQ(
+      told_,
+      "a.yaml:1: Topic orders is kept, although no manifest describes it any more. Restore its document, "
+      "or delete it with `dohle-operator delete topic orders --local /manifests`.\n");
+  RequestDeletion("orders");
+  Synchronise();
+  EXPECT_EQ(Topics(), "order=1 ");
+  EXPECT_EQ(told_, "");
+}
+
+TEST_F(ManifestDirectoryTest, AnOutdatedDeletionRequestHasNoEffect) {
+  Write("a.yaml", Topic("a", 1));
+  Synchronise();
+  RequestDeletion("a");
+  Synchronise();
   Remove("a.yaml");
+  for (int i = 0; i < 3; ++i) Synchronise();
+  EXPECT_EQ(Topics(), "a=1 ") << "A manifest described the Topic when the request arrived.";
+  RequestDeletion("a", "the-uid-of-an-earlier-topic");
   Synchronise();
+  EXPECT_EQ(Topics(), "a=1 ");
+}
+
+TEST_F(ManifestDirectoryTest, AnIncompleteLastLineIsNotAppliedAtOnce) {
+  const std::string text = Topic("a", 12);
+  Write("a.yaml", text);
   Synchronise();
-  EXPECT_EQ(Topics(), "c=1 ");
+  Write("a.yaml", text.substr(0, text.size() - 2));
+  Synchronise();
+  EXPECT_EQ(Topics(), "a=12 ");
+  Synchronise();
+  EXPECT_EQ(Topics(), "a=1 ") << "The file has stopped changing.";
+}
+
+TEST_F(ManifestDirectoryTest, AnOwnerThatDoesNotExistDeletesNothing) {
+  std::string text = Topic("a", 1);
+  text.insert(text.find("spec:"),
+              "  ownerReferences: [{apiVersion: v1, kind: ConfigMap, name: x, uid: y}]\n");
+  Write("a.yaml", text);
+  Synchronise();
+  EXPECT_THAT(told_, testing::HasSubstr("a.yaml:5: metadata.ownerReferences: The field is ignored"));
+  Restart();
+  Begin();
+  world().RunFor(absl::Seconds(1));
+  EXPECT_EQ(Topics(), "a=1 ");
+}
+
+TEST_F(ManifestDirectoryTest, AnUnreadableDirectoryDeletesNothing) {
+  Write("a.yaml", Topic("a", 1));
+  Synchronise();
+  ASSERT_TRUE(node().env().file_system.RemoveRecursively("/manifests").ok());
+  for (int i = 0; i < 3; ++i) Synchronise();
+  EXPECT_EQ(Topics(), "a=1 ");
+  EXPECT_THAT(told_, testing::StartsWith("/manifests:1: "));
 }
 
 // As `generate > FILE` does it: truncated, then written piece by piece.
@@ -105,19 +170,20 @@ TEST_F(ManifestDirectoryTest, AFileThatIsWrittenAnewDeletesNothing) {
   EXPECT_EQ(Topics(), "a=1 b=1 c=1 ");
 }
 
-TEST_F(ManifestDirectoryTest, AFileThatSaysNothingDeletesNothingAndIsTold) {
-  Write("a.yaml", Topic("a", 1) + "---\n" + Topic("b", 1));
-  Write("c.yaml", "# Nothing ever came from here.\n");
+TEST_F(ManifestDirectoryTest, AnEmptyOrRemovedFileDeletesNothing) {
+  std::string text;
+  for (int i = 0; i < 25; ++i) text += "---\n" + Topic(fmt::format("t{}", i), 1);
+  Write("a.yaml", text);
   Synchronise();
+  const std::string all = Topics();
   Write("a.yaml", "# Later.\n");
   for (int i = 0; i < 3; ++i) Synchronise();
-  EXPECT_EQ(Topics(), "a=1 b=1 ");
-  EXPECT_EQ(told_,
-            "a.yaml:1: describes nothing any more; what came from it stays (2 resources): remove the file to "
-            "delete that\n");
+  EXPECT_THAT(told_, testing::HasSubstr("In total, 25 resources are kept"));
   Remove("a.yaml");
+  for (int i = 0; i < 3; ++i) Synchronise();
+  EXPECT_EQ(Topics(), all);
+  Write("b.yaml", text);
   for (int i = 0; i < 2; ++i) Synchronise();
-  EXPECT_EQ(Topics(), "");
   EXPECT_EQ(told_, "");
 }
 
@@ -136,7 +202,8 @@ TEST_F(ManifestDirectoryTest, WhatIsPutBackWhileItIsDeletedIsMadeAnew) {
   Synchronise();
   for (const char* name : {"a", "b"}) ASSERT_TRUE(set_finalizers(name, Json::array({"x/y"})).ok());
   Remove("a.yaml");
-  for (int i = 0; i < 2; ++i) Synchronise();
+  for (const char* name : {"a", "b"}) RequestDeletion(name);
+  Synchronise();
   EXPECT_EQ(Topics(), "a=2 b=2 ") << "on their way out";
   Write("a.yaml", Topic("a", 3) + "---\n" + Topic("b", 1));
   for (int i = 0; i < 3; ++i) Synchronise();
@@ -176,7 +243,6 @@ TEST_F(ManifestDirectoryTest, TellsMistakesWithFileLineAndField) {
       "a.yaml:25: metadata.name: Invalid value: \"Big\": a name is lower case",
       "b.yaml:5: metadata.name: is in a.yaml:8 already: keep one of the two\n"};
   for (const std::string& line : expected) EXPECT_NE(told_.find(line), std::string::npos) << line << told_;
-  // What is mended is applied, and what the file says no more is deleted only now.
   Write("a.yaml", Topic("a", 1));
   Synchronise();
   EXPECT_EQ(told_, "");
@@ -199,12 +265,7 @@ TEST_F(ManifestDirectoryTest, WhatWasMovedToAFileWithAMistakeStays) {
   Write("b.yaml", moved.replace(moved.find("Topic"), 5, "Topics"));
   for (int i = 0; i < 3; ++i) Synchronise();
   EXPECT_EQ(Topics(), "a=1 b=1 ");
-  EXPECT_NE(told_.find("what is in no file any more (1 resources) is deleted once"), std::string::npos)
-      << told_;
-  Write("b.yaml", Topic("c", 1));
-  for (int i = 0; i < 3; ++i) Synchronise();
-  EXPECT_EQ(Topics(), "a=1 c=1 ");
-  EXPECT_EQ(told_, "");
+  EXPECT_THAT(told_, testing::HasSubstr("Topic b is kept"));
 }
 
 TEST_F(ManifestDirectoryTest, AFileTooManyDeletesNothing) {
@@ -218,17 +279,16 @@ TEST_F(ManifestDirectoryTest, AFileTooManyDeletesNothing) {
   EXPECT_EQ(told_, "/manifests:1: more than 1000 files: put several resources into one\n");
 }
 
-TEST_F(ManifestDirectoryTest, WhatVanishedWhileNobodyLookedIsDeleted) {
+TEST_F(ManifestDirectoryTest, AFileThatIsMissingAtTheStartDeletesNothing) {
   Write("a.yaml", Topic("a", 1));
   Write("b.yaml", Topic("b", 1));
   Synchronise();
   Restart();
   Begin();
   Remove("a.yaml");
-  Synchronise();
+  for (int i = 0; i < 3; ++i) Synchronise();
   EXPECT_EQ(Topics(), "a=1 b=1 ");
-  Synchronise();
-  EXPECT_EQ(Topics(), "b=1 ");
+  EXPECT_THAT(told_, testing::HasSubstr("Topic a is kept"));
 }
 
 TEST_F(ManifestDirectoryTest, WatchesByItself) {

@@ -1,185 +1,176 @@
 #include "operator/local/yaml_document.h"
 
-#include <yaml-cpp/yaml.h>
+#include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
-#include <cmath>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 
-#include "absl/strings/numbers.h"
+#include "operator/k8s/object.h"
+#include "operator/local/yaml_builder.h"
+#include "operator/local/yaml_scalar.h"
 
 namespace dohle::local {
 namespace {
 
 using k8s::Json;
 
-template <size_t N>
-bool IsOneOf(std::string_view text, const std::string_view (&words)[N]) {
-  return std::find(std::begin(words), std::end(words), text) != std::end(words);
+constexpr std::string_view kUtf8ByteOrderMark = "\xEF\xBB\xBF";
+constexpr std::string_view kYamlWhitespace = " \t\n";
+
+void AppendUtf8(uint32_t code_point, std::string& out) {
+  constexpr uint32_t kLeadingBits[] = {0x00, 0xC0, 0xE0, 0xF0};
+  int trailing = code_point < 0x80 ? 0 : code_point < 0x800 ? 1 : code_point < 0x10000 ? 2 : 3;
+  out += static_cast<char>(kLeadingBits[trailing] | (code_point >> (6 * trailing)));
+  while (trailing-- > 0) out += static_cast<char>(0x80 | ((code_point >> (6 * trailing)) & 0x3F));
 }
 
-constexpr std::string_view kNulls[] = {"", "~", "null", "Null", "NULL"};
-constexpr std::string_view kTrues[] = {"y",    "Y",    "yes", "Yes", "YES", "true",
-                                       "True", "TRUE", "on",  "On",  "ON"};
-constexpr std::string_view kFalses[] = {"n",     "N",     "no",  "No",  "NO", "false",
-                                        "False", "FALSE", "off", "Off", "OFF"};
-
-std::optional<Json> Integer(std::string_view text) {
-  std::string digits;
-  for (const char c : text) {
-    if (c != '_') digits += c;
+// Converts text that starts with a UTF-16 byte order mark. Windows PowerShell writes such files.
+std::string Utf16ToUtf8(std::string_view text) {
+  const size_t high = text.front() == '\xFE' ? 0 : 1;
+  const auto unit_at = [&](size_t i) -> uint32_t {
+    if (i + 1 >= text.size()) return 0;
+    return static_cast<uint8_t>(text[i + high]) * 256U + static_cast<uint8_t>(text[i + 1 - high]);
+  };
+  std::string out;
+  for (size_t i = 2; i + 1 < text.size(); i += 2) {
+    uint32_t code_point = unit_at(i);
+    if ((code_point & 0xFC00) == 0xD800 && (unit_at(i + 2) & 0xFC00) == 0xDC00) {
+      i += 2;
+      code_point = 0x10000 + ((code_point & 0x3FF) << 10) + (unit_at(i) & 0x3FF);
+    }
+    AppendUtf8(code_point, out);
   }
-  std::string_view rest = digits;
-  const bool negative = rest.starts_with('-');
-  if (negative || rest.starts_with('+')) rest.remove_prefix(1);
-  int base = 10;
-  if (rest.starts_with("0x") || rest.starts_with("0X")) base = 16;
-  if (rest.starts_with("0b") || rest.starts_with("0B")) base = 2;
-  if (rest.starts_with("0o")) base = 8;
-  if (base != 10) {
-    rest.remove_prefix(2);
-  } else if (rest.size() > 1 && rest.front() == '0') {
-    base = 8;
-  }
-  uint64_t number = 0;
-  const auto parsed = std::from_chars(rest.data(), rest.data() + rest.size(), number, base);
-  if (rest.empty() || parsed.ec != std::errc() || parsed.ptr != rest.data() + rest.size())
-    return std::nullopt;
-  if (!negative) return number <= uint64_t{INT64_MAX} ? Json(static_cast<int64_t>(number)) : Json(number);
-  if (number > uint64_t{INT64_MAX} + 1) return std::nullopt;
-  return Json(static_cast<int64_t>(~number + 1));
+  return out;
 }
 
-std::optional<Json> Real(std::string_view text) {
-  // What looks like one: digits with a point or an exponent.
-  bool digit = false;
-  for (const char c : text) {
-    if (c >= '0' && c <= '9') digit = true;
-    if (std::string_view("0123456789.eE+-").find(c) == std::string_view::npos) return std::nullopt;
+// Returns the text in UTF-8, with a line feed at the end of every line.
+std::string NormalizeYamlText(std::string_view text) {
+  if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF")) {
+    // The new mark ensures that the converted text is not taken for UTF-16 again.
+    return NormalizeYamlText(std::string(kUtf8ByteOrderMark) + Utf16ToUtf8(text));
   }
-  double number = 0;
-  const bool begins = !text.empty() && text.front() != 'e' && text.front() != 'E';
-  if (!digit || !begins || !absl::SimpleAtod({text.data(), text.size()}, &number)) return std::nullopt;
-  if (!std::isfinite(number)) return std::nullopt;
-  // kubectl sends a whole number such as 1e3 or 2.0 without a fraction, so the API server sees an integer.
-  if (number == std::trunc(number) && std::abs(number) < 0x1p63) return Json(static_cast<int64_t>(number));
-  return Json(number);
+  std::string out;
+  out.reserve(text.size() + 1);
+  for (size_t i = 0; i < text.size(); ++i) {
+    // Files that were concatenated have a byte order mark at the start of a later line too.
+    if ((out.empty() || out.back() == '\n') && text.substr(i).starts_with(kUtf8ByteOrderMark)) {
+      i += kUtf8ByteOrderMark.size() - 1;
+    } else if (!text.substr(i).starts_with("\r\n")) {
+      out += text[i] == '\r' ? '\n' : text[i];
+    }
+  }
+  if (!out.ends_with('\n')) out += '\n';
+  return out;
 }
 
-bool IsUtf8(const std::string& text) {
-  // Through the one that has to write it.
-  try {
-    static_cast<void>(Json(text).dump());
-    return true;
-  } catch (const Json::exception&) {
-    return false;
+// Returns the length of the JSON object at the start of `text`, or 0 if its braces do not match.
+size_t JsonObjectLength(std::string_view text) {
+  if (!text.starts_with('{')) return 0;
+  int depth = 0;
+  bool in_string = false;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '"') in_string = !in_string;
+    if (in_string) {
+      if (text[i] == '\\') ++i;
+    } else if (text[i] == '{') {
+      ++depth;
+    } else if (text[i] == '}' && --depth == 0) {
+      return i + 1;
+    }
   }
+  return 0;
 }
 
-class Converter {
+void ConvertWholeNumbers(Json& value) {
+  if (value.is_number_float()) value = KubectlNumber(value.get<double>());
+  if (!value.is_structured()) return;
+  for (Json& item : value) ConvertWholeNumbers(item);
+}
+
+// Returns the item at `index` of a list as a document. An item of a TopicList may omit its type.
+YamlDocument ListItem(const YamlDocument& list, size_t index) {
+  Json value = list.value->at("items")[index];
+  std::string kind = k8s::FindString(*list.value, "kind");
+  if (value.is_object() && !value.contains("kind") && !value.contains("apiVersion") && kind != "List") {
+    kind.resize(kind.size() - std::string_view("List").size());
+    value["kind"] = kind;
+    value["apiVersion"] = k8s::FindString(*list.value, "apiVersion");
+  }
+  YamlDocument item;
+  item.value = std::make_shared<const Json>(std::move(value));
+  const std::string path = fmt::format("items[{}]", index);
+  item.line = list.LineOf(path);
+  const std::string prefix = path + ".";
+  for (auto it = list.lines.lower_bound(prefix); it != list.lines.end() && it->first.starts_with(prefix);
+       ++it)
+    item.lines[it->first.substr(prefix.size())] = it->second;
+  if (index == 0) item.warnings = list.warnings;
+  return item;
+}
+
+// Parses the sections between the separators of one file.
+class YamlSectionParser {
  public:
-  Converter(int first_line, YamlDocument& document, std::vector<YamlFault>& faults)
-      : first_line_(first_line), document_(document), faults_(faults) {}
+  YamlSectionParser(const std::function<void(YamlDocument)>& take, std::vector<YamlFault>* faults)
+      : take_(take), faults_(*faults) {}
 
-  // False: there was a fault.
-  bool Convert(const YAML::Node& node, const std::string& path, int depth, Json& json) {
-    if (depth > kMaxYamlDepth) return Fault(node, path, "nested too deeply");
-    if (++nodes_ > kMaxYamlNodes) return Fault(node, path, "too large, aliases counted");
-    switch (node.Type()) {
-      case YAML::NodeType::Scalar:
-        return Scalar(node, path, json);
-      case YAML::NodeType::Sequence:
-        return Sequence(node, path, depth, json);
-      case YAML::NodeType::Map:
-        return Map(node, path, depth, json);
-      default:
-        json = nullptr;
-        return true;
+  void Parse(std::string_view text, int first_line) {
+    if (ParseJsonObjects(text, first_line)) return;
+    YamlDocument document;
+    if (auto error = BuildYamlDocument(text, first_line, &alias_budget_bytes_, &document)) {
+      faults_.push_back(*std::move(error));
+    } else {
+      Emit(std::move(document));
     }
   }
 
  private:
-  int LineOf(const YAML::Node& node) const {
-    return node.Mark().is_null() ? first_line_ : node.Mark().line + first_line_;
-  }
-  bool Fault(const YAML::Node& node, const std::string& path, std::string sentence) {
-    faults_.push_back({LineOf(node), path, std::move(sentence)});
-    return false;
-  }
-
-  bool Scalar(const YAML::Node& node, const std::string& path, Json& json) {
-    const std::string& text = node.Scalar();
-    if (!IsUtf8(text)) return Fault(node, path, "the text is not UTF-8");
-    const std::string& tag = node.Tag();
-    const bool plain = tag == "?" || tag.empty();
-    if (!plain && tag != "!" && tag != "tag:yaml.org,2002:str" && tag != "!!str")
-      return Fault(node, path, "the tag " + tag + " isn't known here");
-    json = text;
-    if (!plain) return true;
-    if (IsOneOf(text, kNulls)) {
-      json = nullptr;
-    } else if (IsOneOf(text, kTrues) || IsOneOf(text, kFalses)) {
-      json = IsOneOf(text, kTrues);
-    } else if (auto integer = Integer(text)) {
-      json = std::move(*integer);
-    } else if (auto real = Real(text)) {
-      json = std::move(*real);
+  // Returns false unless `text` consists of JSON objects. YAML allows neither several objects without a
+  // separator nor JSON's escaped surrogate pairs.
+  bool ParseJsonObjects(std::string_view text, int line) {
+    std::vector<YamlDocument> documents;
+    const auto skip = [&](size_t bytes) {
+      const std::string_view skipped = text.substr(0, bytes);
+      line += static_cast<int>(std::ranges::count(skipped, '\n'));
+      text.remove_prefix(skipped.size());
+    };
+    if (text.starts_with("---\n")) skip(4);
+    for (skip(text.find_first_not_of(kYamlWhitespace)); !text.empty();
+         skip(text.find_first_not_of(kYamlWhitespace))) {
+      const std::string_view object = text.substr(0, JsonObjectLength(text));
+      if (object.empty()) return false;
+      StatusOr<Json> value = k8s::ParseJson(object);
+      if (!value.ok()) return false;
+      ConvertWholeNumbers(*value);
+      // The YAML parser only contributes the lines and warnings, so its errors do not matter.
+      YamlDocument& document = documents.emplace_back();
+      BuildYamlDocument(object, line, &alias_budget_bytes_, &document);
+      document.line = line;
+      document.value = std::make_shared<const Json>(*std::move(value));
+      skip(object.size());
     }
+    for (YamlDocument& document : documents) Emit(std::move(document));
     return true;
   }
 
-  bool Sequence(const YAML::Node& node, const std::string& path, int depth, Json& json) {
-    json = Json::array();
-    size_t index = 0;
-    for (const YAML::Node& item : node) {
-      const std::string below = fmt::format("{}[{}]", path, index++);
-      document_.lines[below] = LineOf(item);
-      Json value;
-      if (!Convert(item, below, depth + 1, value)) return false;
-      json.push_back(std::move(value));
+  void Emit(YamlDocument document) {
+    if (document.value->is_null()) {
+      faults_.insert(faults_.end(), document.warnings.begin(), document.warnings.end());
+      return;
     }
-    return true;
+    const Json* items = k8s::Find(*document.value, "items");
+    const bool is_list = items != nullptr && (items->is_array() || items->is_null()) &&
+                         k8s::FindString(*document.value, "kind").ends_with("List");
+    if (!is_list) return take_(std::move(document));
+    for (size_t i = 0; i < items->size(); ++i) take_(ListItem(document, i));
   }
 
-  bool Map(const YAML::Node& node, const std::string& path, int depth, Json& json) {
-    json = Json::object();
-    for (const auto& entry : node) {
-      if (!entry.first.IsScalar()) return Fault(node, path, "a key must be a text");
-      const std::string& key = entry.first.Scalar();
-      const std::string below = path.empty() ? key : path + "." + key;
-      if (!IsUtf8(key)) return Fault(entry.first, path, "the text is not UTF-8");
-      if (key == "<<") return Fault(entry.first, below, "merge keys aren't known here: write the fields out");
-      if (json.contains(key)) return Fault(entry.first, below, "is there twice");
-      document_.lines[below] = LineOf(entry.first);
-      if (!Convert(entry.second, below, depth + 1, json[key])) return false;
-    }
-    return true;
-  }
-
-  const int first_line_;
-  YamlDocument& document_;
+  const std::function<void(YamlDocument)>& take_;
   std::vector<YamlFault>& faults_;
-  size_t nodes_ = 0;
+  size_t alias_budget_bytes_ = kMaxYamlAliasBytes;
 };
-
-void ParseOne(std::string_view text, int first_line, const std::function<void(YamlDocument)>& take,
-              std::vector<YamlFault>* faults) {
-  try {
-    const YAML::Node node = YAML::Load(std::string(text));
-    if (!node.IsDefined() || node.IsNull()) return;
-    YamlDocument document;
-    document.line = first_line + std::max(node.Mark().line, 0);
-    Json value;
-    if (!Converter(first_line, document, *faults).Convert(node, "", 0, value)) return;
-    document.value = std::make_shared<const Json>(std::move(value));
-    take(std::move(document));
-  } catch (const YAML::Exception& e) {
-    faults->push_back({first_line + std::max(e.mark.line, 0), "", "not YAML: " + e.msg});
-  }
-}
 
 }  // namespace
 
@@ -194,6 +185,11 @@ int YamlDocument::LineOf(const std::string& path) const {
   return line;
 }
 
+bool IsYamlSeparator(std::string_view line) {
+  return line.starts_with("---") &&
+         (line.size() == 3 || std::string_view(" \t\r\n#").find(line[3]) != std::string_view::npos);
+}
+
 void ParseYaml(std::string_view text, std::vector<YamlDocument>* documents, std::vector<YamlFault>* faults) {
   ParseYaml(text, [documents](YamlDocument document) { documents->push_back(std::move(document)); }, faults);
 }
@@ -201,29 +197,36 @@ void ParseYaml(std::string_view text, std::vector<YamlDocument>* documents, std:
 void ParseYaml(std::string_view text, const std::function<void(YamlDocument)>& take,
                std::vector<YamlFault>* faults) {
   if (text.size() > kMaxYamlBytes) {
-    faults->push_back({1, "", fmt::format("the file has more than {} bytes", kMaxYamlBytes)});
+    faults->push_back({1, "", fmt::format("The file has more than {} bytes. Split it up.", kMaxYamlBytes)});
     return;
   }
-  // A line that begins with "---" begins a document even inside a block of text.
-  std::string document;
+  const std::string normalized = NormalizeYamlText(text);
+  YamlSectionParser parser(take, faults);
+  std::string section;
   int first_line = 1;
-  int line = 0;
-  while (!text.empty()) {
-    const size_t end = text.find('\n');
-    const std::string_view current = text.substr(0, end);
-    text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
-    ++line;
-    const bool separates = current.starts_with("---") && (current.size() == 3 || current[3] == ' ' ||
-                                                          current[3] == '\r' || current[3] == '\t');
-    if (separates && line > 1) {
-      ParseOne(document, first_line, take, faults);
-      document.clear();
-      first_line = line;
+  bool has_content = false;  // False while the section holds only comments and directives.
+  bool ended = false;        // True after the marker `...`.
+  int number = 0;
+  for (std::string_view rest = normalized; !rest.empty();) {
+    std::string_view line = rest.substr(0, rest.find('\n') + 1);
+    rest.remove_prefix(line.size());
+    ++number;
+    // As for kubectl, a separator takes effect even inside a block scalar.
+    const bool separator = IsYamlSeparator(line);
+    const bool directive = line.starts_with('%') && (ended || !has_content);
+    if ((separator || directive) && has_content) {
+      parser.Parse(section, first_line);
+      section.clear();
+      first_line = number;
+      has_content = ended = false;
     }
-    document += current;
-    document += '\n';
+    if (line.starts_with("---#")) line = "---\n";
+    section += line;
+    const size_t first = line.find_first_not_of(kYamlWhitespace);
+    if (!directive && first != std::string_view::npos && line[first] != '#') has_content = true;
+    if (line == "...\n" || line.starts_with("... ")) ended = true;
   }
-  ParseOne(document, first_line, take, faults);
+  parser.Parse(section, first_line);
 }
 
 }  // namespace dohle::local

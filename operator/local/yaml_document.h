@@ -1,6 +1,7 @@
-// YAML as people write Kubernetes' objects in it, as JSON, with the lines of its fields. Plain scalars mean
-// what they mean to kubectl (YAML 1.1, as go-yaml reads it: yes and on are true, 010 is 8). Pure; the only
-// place of operator/local that knows yaml-cpp.
+// Reads a manifest file as kubectl does, and returns its objects as JSON with the lines of their fields.
+//
+// A file holds YAML 1.1 documents or a sequence of JSON objects, in UTF-8 or UTF-16. A list such as
+// `kind: List` is replaced by its items. The functions are pure and may be called on any thread.
 #pragma once
 
 #include <functional>
@@ -16,26 +17,32 @@
 namespace dohle::local {
 
 inline constexpr size_t kMaxYamlBytes = size_t{4} << 20;
-inline constexpr int kMaxYamlDepth = 60;          // below what k8s::ParseJson takes
-inline constexpr size_t kMaxYamlNodes = 200'000;  // of one document, with aliases followed
-
-struct YamlDocument {
-  std::shared_ptr<const k8s::Json> value;
-  int line = 1;                      // where it begins
-  std::map<std::string, int> lines;  // of each field by its path, "spec.listeners[0].port"
-
-  // The line of a field, or of what holds it, if it isn't there.
-  int LineOf(const std::string& path) const;
-};
+inline constexpr int kMaxYamlDepth = 60;  // This is below the limit of k8s::ParseJson.
+// The memory that the anchors and the expanded aliases of one file may take.
+inline constexpr size_t kMaxYamlAliasBytes = size_t{64} << 20;
 
 struct YamlFault {
   int line = 1;
-  std::string field;  // "" if it isn't about one
+  std::string field;  // Empty if the fault is not about one field.
   std::string sentence;
 };
 
-// Splits `text` into its documents and parses each; empty ones are left out. A fault in one doesn't stop the
-// others. The first hands each document over as it comes: a tree takes ten times the memory of its text.
+struct YamlDocument {
+  std::shared_ptr<const k8s::Json> value;
+  int line = 1;                      // The line at which the value starts.
+  std::map<std::string, int> lines;  // The line of each field by its path, such as "spec.listeners[0].port".
+  std::vector<YamlFault> warnings;   // Likely mistakes that kubectl accepts, such as a repeated key.
+
+  // Returns the line of a field. For an absent field, returns the line of the nearest enclosing one.
+  int LineOf(const std::string& path) const;
+};
+
+// Returns true if `line` starts with the document separator `---`.
+bool IsYamlSeparator(std::string_view line);
+
+// Parses all documents in `text` and skips the empty ones. A document with an error is added to `faults` and
+// does not affect the others. The first overload passes each document to `take` as soon as it is parsed,
+// which saves memory, because a parsed document is ten times as large as its text.
 void ParseYaml(std::string_view text, const std::function<void(YamlDocument)>& take,
                std::vector<YamlFault>* faults);
 void ParseYaml(std::string_view text, std::vector<YamlDocument>* documents, std::vector<YamlFault>* faults);

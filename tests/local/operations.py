@@ -1,7 +1,9 @@
 """Changes and observations of the Cluster `main` that several scenarios use."""
 
 import json
+import os
 import signal
+import stat
 
 from harness.local_operator import ready, ready_generation
 from harness.scenario import eventually
@@ -50,6 +52,17 @@ def uid_of(world, kind, name):
 
 def volume_of(world, broker):
     return next(world.state.glob(f"volumes/*/data-main-{broker}"))
+
+
+def fail_disk(world, broker):
+    """Simulates a failed disk and kills the broker. Returns a function that repairs the disk.
+
+    The file meta.properties becomes a socket. Opening it fails with ENXIO, as for a device that has disappeared."""
+    file = volume_of(world, broker) / "log/meta.properties"
+    saved = file.rename(file.with_name("meta.saved"))
+    os.mknod(file, stat.S_IFSOCK | 0o600)
+    world.signal_broker(signal.SIGKILL, broker=broker)
+    return lambda: saved.rename(file)
 
 
 def damage_volume(world, broker):

@@ -91,8 +91,8 @@ def test_availability_single_replica_is_reported(world):
     contains(risks[1]["message"], "min.insync.replicas=2", "the risk of two replicas")
     world.write("wide.yaml", topic("wide", replicas=5))
     contains(world.not_ready("wide", "TooFewBrokers", LONG), "the cluster has 3 brokers", "the condition")
-    world.remove("wide.yaml")
-    world.remove("fragile.yaml")
+    world.delete("wide.yaml")
+    world.delete("fragile.yaml")
     _at_risk(world, [])
 
 
@@ -104,7 +104,7 @@ def test_availability_draining_shows_progress(world):
     messages = _scale_healthily(world, 3, balance={"throttle": "1M"}).messages("Progressing", "True")
     progress = r"Draining brokers 3 and 4: \d+ replicas and [\d.]+ MiB left, about \d+ s"
     check(any(re.search(progress, message) for message in messages), f"no message shows the progress: {messages}")
-    world.remove("heavy.yaml")
+    world.delete("heavy.yaml")
 
 
 def test_availability_scale_in_lowers_internal_topics(world):

@@ -114,7 +114,7 @@ def test_spec_unknown_keys(world):
     world.ready("Topic", "misspelt")
     _write_topic(world, "misspelt", "retention.ms: 1000, log.segment.bytes: 2000000")
     contains(world.not_ready("misspelt", "KafkaError"), "Did you mean segment.bytes?", "the condition of an existing Topic")
-    world.remove("misspelt.yaml")
+    world.delete("misspelt.yaml")
 
 
 def _check_nothing_was_reduced(world, claims):
@@ -151,7 +151,7 @@ def test_spec_omitted_fields(world):
 def test_spec_created_again(world):
     """A Cluster without `brokers` and `storage` takes both from the claims that its predecessor left behind."""
     claims = _identities(world)[1]
-    world.remove("cluster.yaml")
+    world.delete("cluster.yaml")
     world.gone("Cluster", "main", LONG)
     eventually(lambda: not world.objects("Pod"), "the brokers have stopped", LONG)
     world.write("cluster.yaml", _manifest(world, size=""))

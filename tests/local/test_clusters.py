@@ -39,7 +39,7 @@ def test_cluster_paused(world):
 def test_cluster_deleted_with_retain(world):
     """A Cluster that is created again has its former id and data."""
     first = world.ready("Cluster", "main")["status"]["clusterId"]
-    world.remove("cluster.yaml")
+    world.delete("cluster.yaml")
     world.gone("Cluster", "main")
     eventually(lambda: world.broker_pid() is None, "the broker is stopped")
     for kind in ("Pod", "Service", "ConfigMap", "PodDisruptionBudget"):
@@ -56,7 +56,7 @@ def test_cluster_deleted_with_delete(world):
     _policy(world, "Delete")
     first = world.ready("Cluster", "main")["status"]["clusterId"]
     eventually(lambda: _volumes(world), "a volume's directory")
-    world.remove("cluster.yaml")
+    world.delete("cluster.yaml")
     world.gone("Cluster", "main")
     eventually(lambda: not world.objects("PersistentVolumeClaim"), "no claim is left")
     eventually(lambda: not _volumes(world), "no volume's directory is left")
@@ -73,7 +73,7 @@ def test_cluster_policy_is_taken_back(world):
     _policy(world, "Retain")
     eventually(lambda: not _owned(world), "the claim outlives the Cluster")
     world.produce("deeds", range(10))
-    world.remove("cluster.yaml")
+    world.delete("cluster.yaml")
     world.gone("Cluster", "main")
     world.write("cluster.yaml", world.cluster())
     world.ready("Cluster", "main")

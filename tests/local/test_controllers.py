@@ -181,7 +181,7 @@ def test_controllers_deleted(world):
     world.until("PersistentVolumeClaim", "data-main-controller-1000", lambda c: c["metadata"].get("ownerReferences"), "the claim is the Cluster's", LONG)
     world.ready("Cluster", "main", LONG)
     for name in ["cluster.yaml"]:
-        world.remove(name)
+        world.delete(name)
     world.gone("Cluster", "main", LONG)
     for kind in ("Pod", "Service", "PodDisruptionBudget", "ConfigMap", "PersistentVolumeClaim"):
         eventually(lambda k=kind: not [o for o in world.objects(k) if o["metadata"].get("labels", {}).get("dohle.dev/cluster") == "main"],

@@ -66,7 +66,7 @@ def _check_topics(world, broker):
     contains(world.not_ready(name, "TooFewBrokers"), "there is 1 broker", "the condition")
     world.write(f"{name}.yaml", topic(name, bootstrapServers=servers, partitions=4, config={"retention.ms": "90000"}))
     world.ready("Topic", name)
-    world.remove(f"{name}.yaml")
+    world.delete(f"{name}.yaml")
     world.gone("Topic", name)
     eventually(lambda: _partitions(broker, name) == 0, "the topic is deleted")
 
@@ -112,7 +112,7 @@ def _check_growth(world, broker):
         growing.start("stopped")
         growing.await_positions("stopped", 3)
         equal(set(), unannounced & set(growing.read_by("stopped")), "the records read from a partition that the operator did not add")
-    world.remove(f"{growing.name}.yaml")
+    world.delete(f"{growing.name}.yaml")
     world.gone("Topic", growing.name)
 
 
@@ -146,7 +146,7 @@ def test_topics_on_apache_lag(world, apache, rng):
         eventually(lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None, "the deleted groups disappear", LONG, 0.5)
     finally:
         ledger.close()
-    world.remove("measured.yaml")
+    world.delete("measured.yaml")
     world.gone("Topic", "measured")
 
 
@@ -173,7 +173,7 @@ def test_topics_copied_with_a_throttle(world, cluster):
     contains(rate, "follower.replication.throttled.rate -> 50000001", "first change")
     contains(held, "follower.replication.throttled.replicas -> *", "second change")
     check("throttled" not in free + end, f"the last changes leave something: {free}, {end}")
-    world.remove("copied.yaml")
+    world.delete("copied.yaml")
     world.gone("Topic", "copied")
 
 
@@ -181,4 +181,4 @@ def test_topics_on_nobody(world):
     """A Topic reports an address at which no broker listens, after the attempts to connect have timed out."""
     world.write("alone.yaml", topic("alone", bootstrapServers=f"localhost:{free_port()}"))
     contains(world.not_ready("alone", "BrokerUnreachable", LONG), "localhost", "the condition")
-    world.remove("alone.yaml")
+    world.delete("alone.yaml")

@@ -87,7 +87,7 @@ def test_commands_apply_and_delete(world, tmp_path):
     world.await_partitions("invoices", 2)
     file.write_text("kind: [")
     contains(world.command("apply", file, ok=False), "invoices.yaml:2: not YAML", "apply of a file that can't be read")
-    contains(world.command("delete", "topic", "invoices"), "taken out", "delete")
+    contains(world.command("delete", "topic", "invoices"), "will be deleted", "delete")
     world.gone("Topic", "invoices")
     world.await_partitions("invoices", 0)
     # One of several in a file: the others stay.
@@ -95,7 +95,7 @@ def test_commands_apply_and_delete(world, tmp_path):
     world.gone("Topic", "orders")
     world.ready("Topic", "clicks")
     check("name: clicks" in (world.directory / "quickstart.yaml").read_text(), "the file lost another Topic")
-    contains(world.command("delete", "topic", "orders", ok=False), "no file", "delete of what isn't there")
+    contains(world.command("delete", "topic", "orders", ok=False), "does not exist", "delete of what isn't there")
 
 
 def test_second_operator_is_refused(world):

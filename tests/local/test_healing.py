@@ -4,9 +4,9 @@ import signal
 
 import pytest
 
-from harness.scenario import check, equal, eventually
+from harness.scenario import check, contains, equal, eventually
 from local.clients import finish_stream, start_stream
-from local.operations import await_in_sync, container_status, damage_volume, uid_of, volume_of
+from local.operations import await_in_sync, container_status, damage_volume, fail_disk, uid_of, volume_of
 from local.world import LONG, condition, topic
 
 HEALING = {"replaceAfterSeconds": 10}
@@ -41,19 +41,48 @@ def test_healing_hung(world):
     finish_stream(world, stream, "hung", 6)
 
 
-def test_healing_damaged(world):
-    """A broker with an unreadable volume gets an empty one, and it copies its replicas from the other brokers."""
+def _await_restarts(world, broker, count):
+    """Waits for further restarts of a broker's container. Three of them take longer than replaceAfterSeconds."""
+    wanted = container_status(world, broker)["restartCount"] + count
+    eventually(lambda: container_status(world, broker)["restartCount"] >= wanted, f"{count} restarts", LONG)
+
+
+def test_healing_keeps_data_that_is_not_understood(world):
+    """The operator reports unreadable content, and leaves the decision to the user."""
+    claim = uid_of(world, "PersistentVolumeClaim", "data-main-2")
+    damage_volume(world, 2)
+    _await_restarts(world, 2, 3)
+    contains(world.event("main", "DataDamaged"), "delete the node's claims and its Pod", "the event")
+    equal(claim, uid_of(world, "PersistentVolumeClaim", "data-main-2"), "the claim")
+    world.command("delete", "persistentvolumeclaim", "data-main-2")
+    world.until("PersistentVolumeClaim", "data-main-2", lambda c: "deletionTimestamp" in c["metadata"], "the claim is being deleted")
+    world.command("delete", "pod", "main-broker-2")
+    _another(world, "PersistentVolumeClaim", "data-main-2", claim)
+    await_in_sync(world)
+
+
+def test_healing_failed_disk(world):
+    """A broker with a failed disk gets an empty volume and copies its replicas, but only once for the same cause."""
     world.write("filled.yaml", topic("filled", partitions=6, replicas=3))
     world.ready("Topic", "filled")
     stream = start_stream(world, "filled", "filled", 6)
     claim = uid_of(world, "PersistentVolumeClaim", "data-main-1")
-    damage_volume(world, 1)
-    _degraded(world, "broker 1 ended with code 3, as it can't use its data")
+    fail_disk(world, 1)
+    _degraded(world, "broker 1 exited with code 4 after an I/O error")
     _another(world, "PersistentVolumeClaim", "data-main-1", claim)
     await_in_sync(world)
     equal(6, len(list(volume_of(world, 1).glob("log/filled-*"))), "replicas on the new disk")
     check("data-main-1" in world.event("main", "ReplaceClaim"), "the event names the claim")
     finish_stream(world, stream, "filled", 6)
+
+    claim = uid_of(world, "PersistentVolumeClaim", "data-main-1")
+    repair = fail_disk(world, 1)
+    contains(world.event("main", "RepeatedVolumeFailure", LONG), "delete configmap main-healing", "the event")
+    repair()
+    await_in_sync(world)
+    equal(claim, uid_of(world, "PersistentVolumeClaim", "data-main-1"), "the claim after the second failure")
+    world.command("delete", "configmap", "main-healing")
+    world.gone("ConfigMap", "main-healing")
 
 
 def _fence(world, broker=None):
@@ -100,7 +129,7 @@ def test_healing_last_copy(world):
     claim = f"data-main-{broker}"
     before = uid_of(world, "PersistentVolumeClaim", claim)
     restarts = container_status(world, broker)["restartCount"]
-    mend = damage_volume(world, broker)
+    mend = fail_disk(world, broker)
     _degraded(world, "has no other in-sync replica: what is on the disk may be the last copy")
     # Started again and again, for longer than it has to come back.
     eventually(lambda: container_status(world, broker)["restartCount"] >= restarts + 3, "three restarts", LONG)

@@ -308,7 +308,7 @@ def _check_through_disturbances(world, brokers, rng):
         run.check_recorded_rates()
         run.ledger.delete_topic("plain")
         run.check_lag("deleting a topic", slow_figures=False)
-        run.world.remove("cluster.yaml")
+        run.world.delete("cluster.yaml")
         run.world.gone("Cluster", "main", LONG)
         measured = ("kafka_", "dohle_topic_largest", "dohle_topic_records", "dohle_topic_bytes")
         eventually(lambda: not [s for s in scrape(run.operator) if s.name.startswith(measured)], "the series of the deleted Cluster disappear")
@@ -340,7 +340,7 @@ def _check_foreign_cluster(world, cluster, ledger):
     for node in cluster.brokers()[:2]:
         world.ready("Topic", f"through-{node.node_id}", LONG)
     eventually(lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None, "the operator publishes the lag once", SOON, 0.5)
-    world.remove("topics.yaml")
+    world.delete("topics.yaml")
     eventually(lambda: not [s for s in scrape(operator) if s.name.startswith("kafka_")], "the series disappear with the last Topic", SOON, 0.5)
     world.stop()
 

@@ -54,7 +54,7 @@ def test_operator_changed_while_away(world):
     world.write("more.yaml", topic("leaving"))
     world.ready("Topic", "leaving")
     world.stop()
-    world.remove("more.yaml")
+    world.delete("more.yaml")
     world.write("topics.yaml", topic("books", partitions=6))
     world.start_again()
     world.until("Topic", "books", lambda t: t["status"].get("partitions") == 6, "6 partitions")

@@ -11,7 +11,7 @@ import pytest
 from harness.scenario import check, contains, equal, eventually
 from local.clients import BootstrapNode, cluster_state
 from local.edits import check_time, cluster_ready, cluster_until, edit_cluster, planned_step, start_editable
-from local.operations import await_in_sync, damage_volume, replicas_of, uid_of, volume_of
+from local.operations import await_in_sync, fail_disk, replicas_of, uid_of, volume_of
 from local.world import LONG, condition, topic
 
 BROKERS = [0, 1, 2]
@@ -76,7 +76,7 @@ def test_promises_status_of_a_stopped_broker(world):
     check_time(condition(cluster)["lastTransitionTime"], stopped, "the last transition of Ready")
     edit_cluster(world)
     await_in_sync(world)
-    world.remove("single.yaml")
+    world.delete("single.yaml")
     world.gone("Topic", "single")
 
 
@@ -92,7 +92,7 @@ def test_promises_healing_only_reports(world):
     edit_cluster(world, healing={"mode": "Report", "replaceAfterSeconds": 10})
     await_in_sync(world)
     claim, damaged = uid_of(world, "PersistentVolumeClaim", "data-main-1"), time.monotonic()
-    damage_volume(world, 1)
+    fail_disk(world, 1)
     step = planned_step(world, "ReplaceClaim", "spec.healing.mode is Report")
     contains(step["object"], "data-main-1", "the object of the step")
     check(step["reason"], "the step has no reason")

@@ -70,7 +70,7 @@ def test_topic_defaults_removing_fields_loses_nothing(world):
     contains(world.event("lasting", "RetentionKept"), "set it in spec.config", "the remedy")
     eventually(lambda: run_admin(world, "describe", "lasting") == lasting, "only segment.ms is removed")
     _await_replicas(world, "lasting", 3)
-    world.remove("lasting.yaml")
+    world.delete("lasting.yaml")
     world.gone("Topic", "lasting")
     equal(10, len(world.consume("lasting")), "records after the Topic was deleted")
 

@@ -58,7 +58,7 @@ def _intruder(name, topic_name, servers):
 
 
 def _remove(world, name):
-    world.remove(f"{name}.yaml")
+    world.delete(f"{name}.yaml")
     world.gone("Topic", name, LONG)
 
 
@@ -93,7 +93,7 @@ def test_topic_owners_simultaneous_topics_have_one_owner(world):
     equal([f"race-{number}" for number in range(5)], sorted(t["status"]["topicName"] for t in owners), "the topics of the owners")
     for owner in owners:
         eventually(lambda t=owner: world.partitions(t["status"]["topicName"]) == t["spec"]["partitions"], "the owner's spec applies")
-    world.remove("races.yaml")
+    world.delete("races.yaml")
 
 
 def test_topic_owners_an_unreachable_owner_keeps_its_topic(world):
@@ -114,7 +114,7 @@ def test_topic_owners_an_unreachable_owner_keeps_its_topic(world):
 def test_topic_owners_the_next_topic_adopts_and_retains(world):
     world.write("heir.yaml", _tenant("team", "heir", "orders", world.bootstrap))
     world.not_ready("heir", "ResourceConflict", LONG)
-    world.remove("topics.yaml")
+    world.delete("topics.yaml")
     world.until("Topic", "heir", lambda t: "has been deleted" in condition(t)["message"], "it does not adopt without a request", LONG)
     _check_untouched(world, "orders")
     _remove(world, "heir")

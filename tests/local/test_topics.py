@@ -34,7 +34,7 @@ def test_topic_shrinking_is_refused(world):
         world.write("firm.yaml", topic("firm", **{"partitions": 3, "topicName": "Firm_Name", **spec}))
         world.said(rf"firm\.yaml:\d+: .*{words}", since=since)
     equal(3, world.partitions("Firm_Name"), "partitions after all that")
-    world.remove("firm.yaml")
+    world.delete("firm.yaml")
 
 
 def test_topic_bad_config(world):
@@ -50,7 +50,7 @@ def test_topic_deleted_and_made_again(world):
     world.write("again.yaml", topic("again", partitions=2))
     first = world.ready("Topic", "again")
     world.produce("again", range(10))
-    world.remove("again.yaml")
+    world.delete("again.yaml")
     world.gone("Topic", "again")
     world.await_partitions("again", 0)
     world.write("again.yaml", topic("again"))
@@ -64,7 +64,7 @@ def test_topic_retained(world):
     world.write("kept.yaml", topic("kept", deletionPolicy="Retain"))
     world.ready("Topic", "kept")
     world.produce("kept", range(10))
-    world.remove("kept.yaml")
+    world.delete("kept.yaml")
     world.gone("Topic", "kept")
     equal(10, len(world.consume("kept")), "records after the resource is gone")
     world.write("kept.yaml", topic("kept", partitions=4, adoptionPolicy="Refuse"))
@@ -84,7 +84,7 @@ def test_topic_second_resource(world):
     world.write("mine-too.yaml", topic("mine-too", topicName="mine", partitions=9))
     contains(world.not_ready("mine-too", "ResourceConflict"), "mine", "the condition")
     world.event("mine-too", "ResourceConflict")
-    world.remove("mine-too.yaml")
+    world.delete("mine-too.yaml")
     world.gone("Topic", "mine-too")
     equal(2, world.partitions("mine"), "partitions")
 
@@ -93,7 +93,7 @@ def test_topic_before_its_cluster(world):
     """A Topic waits for its Cluster, and it can be deleted meanwhile."""
     world.write("early.yaml", topic("early", "nowhere"))
     contains(world.not_ready("early", "ClusterNotFound"), "nowhere", "the condition")
-    world.remove("early.yaml")
+    world.delete("early.yaml")
     world.gone("Topic", "early")
 
 
@@ -104,6 +104,6 @@ def test_topic_many(world):
     def ready():
         return sum(t["metadata"]["name"].startswith("many-") and condition(t).get("status") == "True" for t in world.objects("Topic"))
     eventually(lambda: ready() == 100, "100 topics are Ready")
-    world.remove("many.yaml")
+    world.delete("many.yaml")
     eventually(lambda: not any(t["metadata"]["name"].startswith("many-") for t in world.objects("Topic")), "they are gone")
     world.await_partitions("many-000", 0)

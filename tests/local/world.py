@@ -60,8 +60,9 @@ class World:
         new.write_text(text)
         new.rename(self.directory / name)
 
-    def remove(self, name):
-        (self.directory / name).unlink()
+    def delete(self, name):
+        """Deletes all resources that a manifest describes, and removes the manifest."""
+        self.command("delete", self.directory / name)
 
     # --- the operator
 

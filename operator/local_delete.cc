@@ -1,0 +1,182 @@
+#include "operator/local_delete.h"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "operator/k8s/object.h"
+#include "operator/local/deletion_request.h"
+#include "operator/local/manifest_directory.h"
+#include "operator/local/yaml_document.h"
+
+namespace dohle {
+namespace {
+
+using ResourceKey = std::pair<const local::Kind*, k8s::ObjectName>;
+
+struct ParsedManifest {
+  explicit ParsedManifest(std::string content) : text(std::move(content)) {
+    local::ParseYaml(text, &documents, &faults);
+  }
+
+  std::string text;
+  std::vector<local::YamlDocument> documents;
+  std::vector<local::YamlFault> faults;
+};
+using ManifestsByPath = std::map<std::string, ParsedManifest>;
+
+// The kind in the result is null if it is unknown.
+ResourceKey KeyOfResource(const k8s::Json& object) {
+  const local::Kind* kind =
+      local::FindKind(k8s::FindString(object, "apiVersion"), k8s::FindString(object, "kind"));
+  std::string ns = k8s::FindString(object, "metadata.namespace");
+  if (ns.empty() && kind != nullptr && kind->resource.namespaced) ns = "default";
+  return {kind, {std::move(ns), k8s::FindString(object, "metadata.name")}};
+}
+
+StatusOr<ManifestsByPath> ReadManifests(env::FileSystem& files, const std::string& directory) {
+  DOHLE_ASSIGN_OR_RETURN(const auto entries, files.List(directory));
+  ManifestsByPath manifests;
+  for (const env::DirectoryEntry& entry : entries) {
+    if (entry.is_directory || !local::IsManifestName(entry.name)) continue;
+    const std::string path = env::JoinPath(directory, entry.name);
+    DOHLE_ASSIGN_OR_RETURN(std::string text, files.ReadWhole(path));
+    manifests.emplace(path, ParsedManifest(std::move(text)));
+  }
+  return manifests;
+}
+
+// Returns `text` without those sections between separators that contain one of `lines`.
+std::string WithoutSections(std::string_view text, const std::set<int>& lines) {
+  std::string rest;
+  std::string section;
+  bool drop = false;
+  for (int number = 1; !text.empty(); ++number) {
+    const size_t end = text.find('\n');
+    const std::string_view line = end == std::string_view::npos ? text : text.substr(0, end + 1);
+    text.remove_prefix(line.size());
+    if (local::IsYamlSeparator(line)) {
+      if (!std::exchange(drop, false)) rest += section;
+      section.clear();
+    }
+    section += line;
+    drop = drop || lines.contains(number);
+  }
+  return drop ? rest : rest + section;
+}
+
+// Returns the new text of a file, which is empty if only comments would remain. Returns nothing if the file
+// describes none of `targets`.
+StatusOr<std::optional<std::string>> WithoutResources(const std::string& path, const ParsedManifest& manifest,
+                                                      const std::set<ResourceKey>& targets) {
+  std::set<int> lines;
+  std::vector<const k8s::Json*> others;
+  for (const local::YamlDocument& document : manifest.documents) {
+    if (targets.contains(KeyOfResource(*document.value))) {
+      lines.insert(document.line);
+    } else {
+      others.push_back(document.value.get());
+    }
+  }
+  if (lines.empty()) return std::optional<std::string>();
+  if (others.empty() && manifest.faults.empty()) return std::optional(std::string());
+  ParsedManifest rest(WithoutSections(manifest.text, lines));
+  bool others_unchanged =
+      rest.documents.size() == others.size() && rest.faults.size() == manifest.faults.size();
+  for (size_t i = 0; others_unchanged && i < others.size(); ++i)
+    others_unchanged = *rest.documents[i].value == *others[i];
+  if (others_unchanged) return std::optional(std::move(rest.text));
+  return MakeStatus(StatusCode::kFailedPrecondition,
+                    "{}:{}: The resource cannot be removed from this file automatically, for example because "
+                    "it is an item of a List. Remove it with an editor, and then repeat this command.",
+                    path, *lines.begin());
+}
+
+StatusOr<std::string> DeleteResources(env::Env& env, const std::string& directory, const k8s::Json& stored,
+                                      const ManifestsByPath& manifests,
+                                      const std::set<ResourceKey>& targets) {
+  std::map<std::string, std::string> edits;
+  for (const auto& [path, manifest] : manifests) {
+    DOHLE_ASSIGN_OR_RETURN(std::optional<std::string> rest, WithoutResources(path, manifest, targets));
+    if (rest) edits[path] = *std::move(rest);
+  }
+  std::string report;
+  for (const auto& [path, rest] : edits) {
+    DOHLE_RETURN_IF_ERROR(rest.empty() ? env.file_system.Remove(path)
+                                       : env.file_system.WriteWhole(path, rest));
+    report += rest.empty() ? fmt::format("Removed {}, which described nothing else.\n", path)
+                           : fmt::format("Updated {}.\n", path);
+  }
+  std::map<ResourceKey, std::string> uids;
+  for (const k8s::Json& object : stored)
+    uids[KeyOfResource(object)] = k8s::FindString(object, "metadata.uid");
+  std::vector<local::DeletionRequest> requests;
+  for (const ResourceKey& target : targets) {
+    requests.push_back({target.first, target.second, uids[target]});
+    report += fmt::format("{} {} will be deleted{}.\n", target.first->resource.kind,
+                          local::CommandLineName(target.second),
+                          stored.is_null() ? " when the operator starts" : "");
+  }
+  DOHLE_RETURN_IF_ERROR(local::StoreDeletionRequests(env, directory, requests));
+  return report;
+}
+
+}  // namespace
+
+StatusOr<std::string> DeleteLocalResource(env::Env& env, const std::string& directory,
+                                          const k8s::Json& stored, const local::Kind& kind,
+                                          const std::string& name) {
+  DOHLE_ASSIGN_OR_RETURN(const ManifestsByPath manifests, ReadManifests(env.file_system, directory));
+  // A name without a namespace refers to the default namespace. Guessing another one could delete the wrong
+  // resource when the command is repeated.
+  const size_t slash = name.find('/');
+  ResourceKey target{&kind, {kind.resource.namespaced ? "default" : "", name}};
+  if (slash != std::string::npos) target.second = {name.substr(0, slash), name.substr(slash + 1)};
+  bool known = false;
+  for (const k8s::Json& object : stored) known = known || KeyOfResource(object) == target;
+  for (const auto& [path, manifest] : manifests) {
+    for (const local::YamlDocument& document : manifest.documents)
+      known = known || KeyOfResource(*document.value) == target;
+  }
+  if (known) return DeleteResources(env, directory, stored, manifests, {target});
+  if (stored.is_null()) {
+    return MakeStatus(StatusCode::kNotFound,
+                      "No file in {} describes the {} {}, and no operator is running. Start the operator to "
+                      "delete a resource that has no manifest.",
+                      directory, kind.resource.kind, name);
+  }
+  return MakeStatus(StatusCode::kNotFound,
+                    "The {} {} does not exist. Write NAMESPACE/NAME for a resource outside the default "
+                    "namespace.",
+                    kind.resource.kind, name);
+}
+
+StatusOr<std::string> DeleteLocalManifest(env::Env& env, const std::string& directory,
+                                          const k8s::Json& stored, const std::string& file) {
+  DOHLE_ASSIGN_OR_RETURN(std::string text, env.file_system.ReadWhole(file));
+  const ParsedManifest manifest(std::move(text));
+  if (!manifest.faults.empty()) {
+    return MakeStatus(StatusCode::kInvalidArgument, "{}:{}: {}", file, manifest.faults[0].line,
+                      manifest.faults[0].sentence);
+  }
+  std::set<ResourceKey> targets;
+  for (const local::YamlDocument& document : manifest.documents) {
+    const ResourceKey key = KeyOfResource(*document.value);
+    if (key.first == nullptr || key.second.name.empty()) {
+      return MakeStatus(StatusCode::kInvalidArgument,
+                        "{}:{}: The document needs a known apiVersion and kind, and a name.", file,
+                        document.line);
+    }
+    targets.insert(key);
+  }
+  if (targets.empty()) return MakeStatus(StatusCode::kNotFound, "{} describes no resource.", file);
+  DOHLE_ASSIGN_OR_RETURN(const ManifestsByPath manifests, ReadManifests(env.file_system, directory));
+  return DeleteResources(env, directory, stored, manifests, targets);
+}
+
+}  // namespace dohle

@@ -1,0 +1,30 @@
+// Implements `dohle-operator delete`, which is the only way to delete a resource in local mode.
+//
+// The command removes the resource's document from the manifest directory, so that it is not applied again,
+// and then stores a request for the operator (local/deletion_request.h). If the command is interrupted
+// between the two steps, the resource is kept. The functions block on the file system.
+#pragma once
+
+#include <string>
+
+#include "lib/base/status.h"
+#include "lib/env/env.h"
+#include "operator/k8s/json.h"
+#include "operator/local/kinds.h"
+
+namespace dohle {
+
+// Deletes the resource `name`, which is NAME or NAMESPACE/NAME, and returns the text to print. `stored` is
+// the array of the running operator's objects, or JSON's null if no operator runs. Fails with kNotFound if
+// the resource is unknown, and with kFailedPrecondition if the resource's document
+// cannot be removed from its file. In these cases nothing has changed.
+StatusOr<std::string> DeleteLocalResource(env::Env& env, const std::string& directory,
+                                          const k8s::Json& stored, const local::Kind& kind,
+                                          const std::string& name);
+
+// Deletes all resources that the manifest `file` describes, like `kubectl delete -f`. The file may be inside
+// or outside `directory`. Fails with kInvalidArgument if the file has an error, and otherwise as above.
+StatusOr<std::string> DeleteLocalManifest(env::Env& env, const std::string& directory,
+                                          const k8s::Json& stored, const std::string& file);
+
+}  // namespace dohle
