@@ -1,5 +1,6 @@
 #include "broker/server/handlers/all.h"
 
+#include "broker/server/handlers/acls.h"
 #include "broker/server/handlers/add_raft_voter.h"
 #include "broker/server/handlers/allocate_producer_ids.h"
 #include "broker/server/handlers/alter_configs.h"
@@ -11,9 +12,11 @@
 #include "broker/server/handlers/begin_quorum_epoch.h"
 #include "broker/server/handlers/broker_heartbeat.h"
 #include "broker/server/handlers/broker_registration.h"
+#include "broker/server/handlers/client_quotas.h"
 #include "broker/server/handlers/controller_registration.h"
 #include "broker/server/handlers/create_partitions.h"
 #include "broker/server/handlers/create_topics.h"
+#include "broker/server/handlers/delegation_tokens.h"
 #include "broker/server/handlers/delete_groups.h"
 #include "broker/server/handlers/delete_records.h"
 #include "broker/server/handlers/delete_topics.h"
@@ -49,6 +52,7 @@
 #include "broker/server/handlers/produce.h"
 #include "broker/server/handlers/remove_raft_voter.h"
 #include "broker/server/handlers/sasl_refused.h"
+#include "broker/server/handlers/scram_credentials.h"
 #include "broker/server/handlers/sync_group.h"
 #include "broker/server/handlers/unregister_broker.h"
 #include "broker/server/handlers/update_features.h"
@@ -60,6 +64,8 @@
 #include "lib/kafka/messages/add_raft_voter_response.h"
 #include "lib/kafka/messages/allocate_producer_ids_request.h"
 #include "lib/kafka/messages/allocate_producer_ids_response.h"
+#include "lib/kafka/messages/alter_client_quotas_request.h"
+#include "lib/kafka/messages/alter_client_quotas_response.h"
 #include "lib/kafka/messages/alter_configs_request.h"
 #include "lib/kafka/messages/alter_configs_response.h"
 #include "lib/kafka/messages/alter_partition_reassignments_request.h"
@@ -68,6 +74,8 @@
 #include "lib/kafka/messages/alter_partition_response.h"
 #include "lib/kafka/messages/alter_replica_log_dirs_request.h"
 #include "lib/kafka/messages/alter_replica_log_dirs_response.h"
+#include "lib/kafka/messages/alter_user_scram_credentials_request.h"
+#include "lib/kafka/messages/alter_user_scram_credentials_response.h"
 #include "lib/kafka/messages/api_versions_request.h"
 #include "lib/kafka/messages/api_versions_response.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_request.h"
@@ -80,20 +88,32 @@
 #include "lib/kafka/messages/broker_registration_response.h"
 #include "lib/kafka/messages/controller_registration_request.h"
 #include "lib/kafka/messages/controller_registration_response.h"
+#include "lib/kafka/messages/create_acls_request.h"
+#include "lib/kafka/messages/create_acls_response.h"
+#include "lib/kafka/messages/create_delegation_token_request.h"
+#include "lib/kafka/messages/create_delegation_token_response.h"
 #include "lib/kafka/messages/create_partitions_request.h"
 #include "lib/kafka/messages/create_partitions_response.h"
 #include "lib/kafka/messages/create_topics_request.h"
 #include "lib/kafka/messages/create_topics_response.h"
+#include "lib/kafka/messages/delete_acls_request.h"
+#include "lib/kafka/messages/delete_acls_response.h"
 #include "lib/kafka/messages/delete_groups_request.h"
 #include "lib/kafka/messages/delete_groups_response.h"
 #include "lib/kafka/messages/delete_records_request.h"
 #include "lib/kafka/messages/delete_records_response.h"
 #include "lib/kafka/messages/delete_topics_request.h"
 #include "lib/kafka/messages/delete_topics_response.h"
+#include "lib/kafka/messages/describe_acls_request.h"
+#include "lib/kafka/messages/describe_acls_response.h"
+#include "lib/kafka/messages/describe_client_quotas_request.h"
+#include "lib/kafka/messages/describe_client_quotas_response.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
 #include "lib/kafka/messages/describe_cluster_response.h"
 #include "lib/kafka/messages/describe_configs_request.h"
 #include "lib/kafka/messages/describe_configs_response.h"
+#include "lib/kafka/messages/describe_delegation_token_request.h"
+#include "lib/kafka/messages/describe_delegation_token_response.h"
 #include "lib/kafka/messages/describe_groups_request.h"
 #include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/describe_log_dirs_request.h"
@@ -104,12 +124,16 @@
 #include "lib/kafka/messages/describe_quorum_response.h"
 #include "lib/kafka/messages/describe_topic_partitions_request.h"
 #include "lib/kafka/messages/describe_topic_partitions_response.h"
+#include "lib/kafka/messages/describe_user_scram_credentials_request.h"
+#include "lib/kafka/messages/describe_user_scram_credentials_response.h"
 #include "lib/kafka/messages/elect_leaders_request.h"
 #include "lib/kafka/messages/elect_leaders_response.h"
 #include "lib/kafka/messages/end_quorum_epoch_request.h"
 #include "lib/kafka/messages/end_quorum_epoch_response.h"
 #include "lib/kafka/messages/envelope_request.h"
 #include "lib/kafka/messages/envelope_response.h"
+#include "lib/kafka/messages/expire_delegation_token_request.h"
+#include "lib/kafka/messages/expire_delegation_token_response.h"
 #include "lib/kafka/messages/fetch_request.h"
 #include "lib/kafka/messages/fetch_response.h"
 #include "lib/kafka/messages/fetch_snapshot_request.h"
@@ -150,6 +174,8 @@
 #include "lib/kafka/messages/produce_response.h"
 #include "lib/kafka/messages/remove_raft_voter_request.h"
 #include "lib/kafka/messages/remove_raft_voter_response.h"
+#include "lib/kafka/messages/renew_delegation_token_request.h"
+#include "lib/kafka/messages/renew_delegation_token_response.h"
 #include "lib/kafka/messages/sasl_authenticate_request.h"
 #include "lib/kafka/messages/sasl_authenticate_response.h"
 #include "lib/kafka/messages/sasl_handshake_request.h"
@@ -206,7 +232,8 @@ Row ForwardOr() {
   return row;
 }
 
-// Serves an API whose handler processes a part of each request locally and forwards the rest.
+// Serves an API whose handler runs on the node that receives the request and forwards what it must. A
+// controller also accepts the request in an envelope.
 template <typename Handler>
 Row ForwardPartOf() {
   Row row = Serve<Handler>();
@@ -226,31 +253,41 @@ std::vector<Row> Table() {
   return {
       ForwardOr<AddRaftVoterHandler>(),
       Serve<AllocateProducerIdsHandler>(),
+      ForwardPartOf<AlterClientQuotasHandler>(),
       ForwardPartOf<AlterConfigsHandler>(),
       Serve<AlterPartitionHandler>(),
       ForwardOr<AlterPartitionReassignmentsHandler>(),
       Serve<AlterReplicaLogDirsHandler>(),
+      ForwardPartOf<AlterUserScramCredentialsHandler>(),
       Serve<ApiVersionsHandler>(),
       Serve<AssignReplicasToDirsHandler>(),
       Serve<BeginQuorumEpochHandler>(),
       Serve<BrokerHeartbeatHandler>(),
       Serve<BrokerRegistrationHandler>(),
       Serve<ControllerRegistrationHandler>(),
+      ForwardPartOf<CreateAclsHandler>(),
+      ForwardPartOf<CreateDelegationTokenHandler>(),
       ForwardOr<CreatePartitionsHandler>(),
       ForwardOr<CreateTopicsHandler>(),
+      ForwardPartOf<DeleteAclsHandler>(),
       Serve<DeleteGroupsHandler>(),
       Serve<DeleteRecordsHandler>(),
       ForwardOr<DeleteTopicsHandler>(),
+      Serve<DescribeAclsHandler>(),
+      Serve<DescribeClientQuotasHandler>(),
       Serve<DescribeClusterHandler>(),
       Serve<DescribeConfigsHandler>(),
+      Serve<DescribeDelegationTokenHandler>(),
       Serve<DescribeGroupsHandler>(),
       Serve<DescribeLogDirsHandler>(),
       Serve<DescribeProducersHandler>(),
       ForwardOr<DescribeQuorumHandler>(),
       Serve<DescribeTopicPartitionsHandler>(),
+      Serve<DescribeUserScramCredentialsHandler>(),
       ForwardOr<ElectLeadersHandler>(),
       Serve<EndQuorumEpochHandler>(),
       Serve<EnvelopeHandler>(),
+      ForwardPartOf<ExpireDelegationTokenHandler>(),
       ServeOn<FetchHandler>(kafka::kOnBroker),
       ServeOn<FetchMetadataLogHandler>(kafka::kOnController),
       Serve<FetchSnapshotHandler>(),
@@ -272,6 +309,7 @@ std::vector<Row> Table() {
       Serve<OffsetForLeaderEpochHandler>(),
       ServeProduce(),
       ForwardOr<RemoveRaftVoterHandler>(),
+      ForwardPartOf<RenewDelegationTokenHandler>(),
       Serve<SaslAuthenticateHandler>(),
       Serve<SaslHandshakeHandler>(),
       Serve<SyncGroupHandler>(),

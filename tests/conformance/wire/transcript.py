@@ -182,4 +182,4 @@ class Transcript:
 
 # Lists whose order means nothing and differs between runs of the same broker.
 _UNORDERED = {"topics", "partitions", "apiKeys", "supportedFeatures", "finalizedFeatures", "groups", "responses", "configs", "results",
-              "configSynonyms", "synonyms", "partitionResponses", "members"}
+              "configSynonyms", "synonyms", "partitionResponses", "members", "entity"}

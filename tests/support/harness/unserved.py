@@ -4,10 +4,8 @@ TRANSACTIONS = "transactions aren't served"
 MODERN_GROUPS = "the consumer protocol of KIP-848 isn't served"
 SHARE = "share groups (KIP-932) aren't served"
 STREAMS = "streams groups (KIP-1071) aren't served"
-AUTHORISATION = "there is no authoriser"
-QUOTAS = "there are no client quotas"
-SCRAM = "there is no SCRAM"
-TOKENS = "there are no delegation tokens"
+QUOTAS = "Dohle refuses to store client quotas"
+SCRAM = "Dohle refuses to store SCRAM credentials"
 
 # APIs that Apache announces on its broker listener and this broker doesn't: (key, name) -> why. A request closes the connection.
 NOT_ANNOUNCED = {
@@ -16,17 +14,6 @@ NOT_ANNOUNCED = {
     (26, "EndTxn"): TRANSACTIONS,
     (28, "TxnOffsetCommit"): TRANSACTIONS,
     (65, "DescribeTransactions"): TRANSACTIONS,
-    (29, "DescribeAcls"): AUTHORISATION,
-    (30, "CreateAcls"): AUTHORISATION,
-    (31, "DeleteAcls"): AUTHORISATION,
-    (38, "CreateDelegationToken"): TOKENS,
-    (39, "RenewDelegationToken"): TOKENS,
-    (40, "ExpireDelegationToken"): TOKENS,
-    (41, "DescribeDelegationToken"): TOKENS,
-    (48, "DescribeClientQuotas"): QUOTAS,
-    (49, "AlterClientQuotas"): QUOTAS,
-    (50, "DescribeUserScramCredentials"): SCRAM,
-    (51, "AlterUserScramCredentials"): SCRAM,
     (68, "ConsumerGroupHeartbeat"): MODERN_GROUPS,
     (69, "ConsumerGroupDescribe"): MODERN_GROUPS,
     (76, "ShareGroupHeartbeat"): SHARE,

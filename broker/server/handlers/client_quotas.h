@@ -1,0 +1,36 @@
+// Serves DescribeClientQuotas (key 48) and AlterClientQuotas (key 49) of KIP-546.
+//
+// Dohle does not enforce client quotas, so it refuses every change with INVALID_REQUEST and a message that
+// says so. Invalid requests get Apache Kafka's errors, and removing a quota that does not exist succeeds.
+// Quotas that an Apache Kafka controller has stored in the metadata are described.
+#pragma once
+
+#include "lib/env/task.h"
+#include "lib/kafka/version_range.h"
+
+namespace dohle::kafka {
+struct DescribeClientQuotasRequest;
+struct DescribeClientQuotasResponse;
+struct AlterClientQuotasRequest;
+struct AlterClientQuotasResponse;
+}  // namespace dohle::kafka
+
+namespace dohle::server {
+
+class RequestContext;
+
+struct DescribeClientQuotasHandler {
+  using Request = kafka::DescribeClientQuotasRequest;
+  using Response = kafka::DescribeClientQuotasResponse;
+  static constexpr kafka::VersionRange kVersions{0, 1};
+  static env::Task<Response> Handle(RequestContext& context, const Request& request);
+};
+
+struct AlterClientQuotasHandler {
+  using Request = kafka::AlterClientQuotasRequest;
+  using Response = kafka::AlterClientQuotasResponse;
+  static constexpr kafka::VersionRange kVersions{0, 1};
+  static env::Task<Response> Handle(RequestContext& context, const Request& request);
+};
+
+}  // namespace dohle::server

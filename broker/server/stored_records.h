@@ -1,0 +1,27 @@
+// Reads the metadata records that Dohle keeps for Apache Kafka but does not act on, such as client quotas.
+#pragma once
+
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "broker/metadata/image.h"
+#include "lib/kafka/messages/metadata_record.h"
+
+namespace dohle::server {
+
+// Returns the stored records of one type, in no particular order. They borrow their text from `image`, which
+// must outlive them. May be called on any thread.
+template <typename Record>
+std::vector<Record> StoredRecords(const metadata::MetadataImage& image) {
+  std::vector<Record> records;
+  for (const auto& [identity, raw] : image.others) {
+    if (raw.type != Record::kMetadataRecordType) continue;
+    auto decoded = kafka::DecodeMetadataRecord(raw.value);
+    if (auto* record = decoded.ok() ? std::get_if<Record>(&*decoded) : nullptr)
+      records.push_back(std::move(*record));
+  }
+  return records;
+}
+
+}  // namespace dohle::server
