@@ -12,7 +12,7 @@ configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/broker/version.h @ONLY
 
 # The broker as a whole; the program; what its command line says.
 dohle_library(broker
-  SRCS broker.cc first_format.cc initial_controllers.cc listeners.cc part_options.cc
+  SRCS broker.cc first_format.cc initial_controllers.cc listeners.cc metadata_directory.cc part_options.cc
   DEPS broker_server)
 
 dohle_library(broker_command_line

@@ -10,6 +10,7 @@
 #include "broker/listeners.h"
 #include "broker/metadata/endpoint_of.h"
 #include "broker/metadata/metadata_log.h"
+#include "broker/metadata_directory.h"
 #include "broker/part_options.h"
 #include "broker/replica/maintenance.h"
 #include "broker/replica/replica_fetchers.h"
@@ -112,6 +113,7 @@ struct Broker::Parts {
   std::unique_ptr<server::AdminEndpoint> admin;
   Listeners listeners;
   std::unique_ptr<storage::LogRegistry> logs;
+  MetadataDirectory metadata_directory;
   Uuid incarnation_id;  // of the broker, from before its first metadata on
   std::unique_ptr<metadata::MetadataLog> metadata_log;
   server::ServerConfigValidator validator;
@@ -158,14 +160,12 @@ Status Broker::Parts::ListenForAdmin() {
 
 Status Broker::Parts::OpenStorage() {
   DOHLE_RETURN_IF_ERROR(FormatNewDirectories(env, live_config.started_with(), host_name));
+  // This comes first, because opening a log directory removes its mark of a clean shutdown.
+  DOHLE_ASSIGN_OR_RETURN(metadata_directory,
+                         OpenMetadataDirectory(env.file_system, live_config.started_with()));
   DOHLE_ASSIGN_OR_RETURN(logs,
                          storage::LogRegistry::Open(env.file_system, env.random, config().logs.log_dirs));
-  DOHLE_ASSIGN_OR_RETURN(const storage::MetaProperties properties,
-                         storage::ReadMetaProperties(env.file_system, config().metadata_log.dir));
-  if (properties.node_id != config().node_id) {
-    return MakeStatus(StatusCode::kFailedPrecondition, "{} belongs to node.id {}, not to {}",
-                      config().metadata_log.dir, properties.node_id.value(), config().node_id.value());
-  }
+  const storage::MetaProperties& properties = metadata_directory.properties;
   cluster_id = properties.cluster_id;
   metadata::MetadataLogOptions options = ToMetadataLogOptions(config(), listeners.ControllerEndpoints());
   options.file_system = &env.file_system;
@@ -346,6 +346,7 @@ env::Task<Status> Broker::Parts::Register() {
   options.heartbeat_interval = absl::Milliseconds(config().controller.broker_heartbeat_interval_ms);
   options.registration_timeout =
       absl::Milliseconds(config().controller.initial_broker_registration_timeout_ms);
+  options.controlled_shutdown = config().controller.controlled_shutdown_enable;
   options.on_registered = [this] { env::Spawn(*env.executors.front(), fetchers->LookAgain()); };
   options.replicas = replicas.get();
   registration =

@@ -12,6 +12,8 @@ constexpr std::string_view kHelp =
   dohle-broker [SERVER.PROPERTIES] [--override KEY=VALUE]...
       Serves. Without a file: clients on localhost:9092, metrics and health on port 9404, data in ./dohle-data.
       The keys are those of Apache Kafka, and metrics.port, metrics.host, dohle.* of our own.
+      As in the apache/kafka image, an environment variable such as KAFKA_NUM_PARTITIONS overrides the key
+      num.partitions of the file, and CLUSTER_ID formats empty log directories. --override takes precedence.
 
   dohle-broker storage format -t CLUSTER_ID [-c SERVER.PROPERTIES] [--override KEY=VALUE]...
       Formats the log directories. A standalone node that finds them unformatted does so by itself.
@@ -26,6 +28,9 @@ constexpr std::string_view kHelp =
 
   dohle-broker storage info [-c SERVER.PROPERTIES]
       Says how the log directories are formatted.
+
+  dohle-broker storage random-uuid
+      Prints a new random id, which can be used as a cluster id or a directory id.
 
   dohle-broker await-file FILE
       Ends once there is something in the file. For a container that must not start before it is known where.
@@ -86,8 +91,13 @@ Status AddFeature(const std::string& text, CommandLine* line) {
 }
 
 Status ParseStorage(Arguments& arguments, CommandLine* line) {
-  if (arguments.empty()) return Usage("storage wants a command: format or info");
+  if (arguments.empty()) return Usage("storage needs a command: format, info or random-uuid");
   const std::string_view command = arguments.Take();
+  if (command == "random-uuid") {
+    if (!arguments.empty()) return Usage("storage random-uuid takes no arguments");
+    line->command = CommandLine::Command::kStorageRandomUuid;
+    return OkStatus();
+  }
   if (command != "format" && command != "info")
     return Usage(fmt::format("storage has no command {}", command));
   const bool format = command == "format";

@@ -13,7 +13,15 @@
 namespace dohle {
 
 struct CommandLine {
-  enum class Command { kServe, kStorageFormat, kStorageInfo, kAwaitFile, kHelp, kVersion };
+  enum class Command {
+    kServe,
+    kStorageFormat,
+    kStorageInfo,
+    kStorageRandomUuid,
+    kAwaitFile,
+    kHelp,
+    kVersion
+  };
   Command command = Command::kServe;
   std::optional<std::string> properties_file;                  // server.properties
   std::vector<std::pair<std::string, std::string>> overrides;  // --override key=value, in order

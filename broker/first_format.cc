@@ -5,6 +5,7 @@
 #include "absl/strings/str_join.h"
 #include "broker/initial_controllers.h"
 #include "broker/metadata/format.h"
+#include "broker/metadata_directory.h"
 #include "broker/storage/meta_properties.h"
 #include "lib/base/log.h"
 
@@ -47,10 +48,7 @@ struct Directories {
 
 Directories Look(env::FileSystem& file_system, const server::BrokerConfig& config) {
   Directories found;
-  found.all = config.logs.log_dirs;
-  const std::string& metadata = config.metadata_log.dir;
-  if (std::find(found.all.begin(), found.all.end(), metadata) == found.all.end())
-    found.all.push_back(metadata);
+  found.all = StorageDirectories(config);
   for (const std::string& directory : found.all) {
     auto properties = storage::ReadMetaProperties(file_system, directory);
     if (absl::IsNotFound(properties.status())) found.unformatted.push_back(directory);
@@ -112,7 +110,7 @@ Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, c
   metadata::FormatOptions options;
   options.cluster_id = given_id.empty() ? ToString(env.random.NextUuid()) : given_id;
   options.node_id = config.node_id;
-  options.log_dirs = config.logs.log_dirs;
+  options.log_dirs = found.all;
   options.metadata_log_dir = config.metadata_log.dir;
   options.ignore_formatted = !all;  // what is formatted must have the same id then
   DOHLE_ASSIGN_OR_RETURN(options.initial_controllers, FirstVoters(loaded));

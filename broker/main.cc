@@ -7,7 +7,8 @@
 
 #include "broker/broker.h"
 #include "broker/command_line.h"
-#include "broker/server/config/properties.h"
+#include "broker/metadata_directory.h"
+#include "broker/server/config/config_sources.h"
 #include "broker/storage/disk_diagnosis.h"
 #include "broker/storage_command.h"
 #include "broker/version.h"
@@ -32,14 +33,22 @@ int Fail(const Status& status) {
   return absl::IsInvalidArgument(status) ? kUsageError : 1;
 }
 
-StatusOr<server::LoadedConfig> LoadConfig(env::FileSystem& file_system, const CommandLine& line) {
-  server::ConfigMap properties;
+// `variables` is the null-terminated array of NAME=VALUE strings that main() receives.
+StatusOr<server::LoadedConfig> LoadConfig(env::FileSystem& file_system, const CommandLine& line,
+                                          char** variables) {
+  server::ConfigSources sources;
   if (line.properties_file) {
-    DOHLE_ASSIGN_OR_RETURN(const std::string text, file_system.ReadWhole(*line.properties_file));
-    DOHLE_ASSIGN_OR_RETURN(properties, server::ParseProperties(text));
+    sources.file_name = *line.properties_file;
+    DOHLE_ASSIGN_OR_RETURN(sources.file_text, file_system.ReadWhole(*line.properties_file));
   }
-  for (const auto& [key, value] : line.overrides) properties[key] = value;
-  return server::LoadBrokerConfig(std::move(properties));
+  for (; *variables != nullptr; ++variables) {
+    const std::string_view text = *variables;
+    const size_t equals = text.find('=');
+    if (equals != std::string_view::npos)
+      sources.environment.emplace(text.substr(0, equals), text.substr(equals + 1));
+  }
+  sources.overrides = line.overrides;
+  return server::LoadConfigSources(sources);
 }
 
 void SetUpLog(const server::DohleConfig& config) {
@@ -88,7 +97,7 @@ int RunAwaitFile(const std::string& file) {
 
 int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
   posix.Start();
-  const std::vector<std::string> log_dirs = config.config.logs.log_dirs;
+  const std::vector<std::string> log_dirs = StorageDirectories(config.config);
   Status failure;  // read once no other thread runs
   Broker broker(posix.env(), std::move(config), env::LocalHostName(), [&](const Status& status) {
     failure = MakeStatus(status.code(), "this node can't go on, as its metadata log has failed: {}",
@@ -117,7 +126,7 @@ int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
   return 0;
 }
 
-int Main(int argc, char** argv) {
+int Main(int argc, char** argv, char** variables) {
   auto line = ParseCommandLine({argv + 1, static_cast<size_t>(argc - 1)});
   if (!line.ok()) return Fail(line.status());
   if (line->command == CommandLine::Command::kHelp) {
@@ -133,7 +142,11 @@ int Main(int argc, char** argv) {
   if (!serve) log::SetProgramToStderr();
   // The threads are counted before the configuration is known: reading it needs the file system only.
   env::PosixEnv for_files({.event_loops = 1, .io_threads = 1, .own_process = false});
-  auto config = LoadConfig(for_files.env().file_system, *line);
+  if (line->command == CommandLine::Command::kStorageRandomUuid) {
+    std::printf("%s\n", ToString(for_files.env().random.NextUuid()).c_str());
+    return 0;
+  }
+  auto config = LoadConfig(for_files.env().file_system, *line, variables);
   if (!config.ok()) return Fail(config.status());
   SetUpLog(config->config.dohle);
   for (const std::string& warning : config->warnings) log::Warning("config", "{}", warning);
@@ -150,4 +163,4 @@ int Main(int argc, char** argv) {
 }  // namespace
 }  // namespace dohle
 
-int main(int argc, char** argv) { return dohle::Main(argc, argv); }
+int main(int argc, char** argv, char** variables) { return dohle::Main(argc, argv, variables); }

@@ -7,6 +7,7 @@
 #include "broker/first_format.h"
 #include "broker/initial_controllers.h"
 #include "broker/metadata/format.h"
+#include "broker/metadata_directory.h"
 
 namespace dohle {
 namespace {
@@ -41,7 +42,7 @@ Status RunStorageFormat(env::Env& env, const CommandLine& line, const server::Br
   metadata::FormatOptions options;
   options.cluster_id = line.cluster_id;
   options.node_id = config.node_id;
-  options.log_dirs = config.logs.log_dirs;
+  options.log_dirs = StorageDirectories(config);
   options.metadata_log_dir = config.metadata_log.dir;
   DOHLE_RETURN_IF_ERROR(ChooseVoters(line, config, host_name, &options));
   options.features = line.features;
@@ -61,7 +62,7 @@ Status RunStorageFormat(env::Env& env, const CommandLine& line, const server::Br
 }
 
 Status RunStorageInfo(env::Env& env, const server::BrokerConfig& config) {
-  const metadata::StorageInfo info = metadata::DescribeStorage(env.file_system, config.logs.log_dirs);
+  const metadata::StorageInfo info = metadata::DescribeStorage(env.file_system, StorageDirectories(config));
   for (const std::string& text : info.lines) std::printf("%s\n", text.c_str());
   if (info.problems.empty()) return OkStatus();
   for (const std::string& problem : info.problems) std::printf("%s\n", problem.c_str());

@@ -2,10 +2,9 @@
 
 #include <algorithm>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "broker/controller/rules.h"
+#include "lib/base/java_text.h"
 
 namespace dohle::controller {
 
@@ -26,15 +25,14 @@ std::string EffectiveTopicConfig(const DecisionContext& context, std::string_vie
 bool UncleanElectionEnabled(const DecisionContext& context, std::string_view topic) {
   const std::string value = EffectiveTopicConfig(context, topic, "unclean.leader.election.enable",
                                                  context.config.unclean_leader_election ? "true" : "false");
-  return absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(value), "true");
+  return absl::EqualsIgnoreCase(std::string(JavaTrim(value)), "true");
 }
 
 TopicRules RulesOf(const DecisionContext& context, const metadata::TopicImage& topic) {
   const std::string value = EffectiveTopicConfig(context, topic.name, "min.insync.replicas",
                                                  std::to_string(context.config.default_min_insync_replicas));
-  // As somebody wrote it, "True" or " 2".
-  int32_t min_isr = 1;
-  if (!absl::SimpleAtoi(value, &min_isr)) min_isr = 1;
+  // The value is stored as it was typed, for example " +2". Brokers use the default if it is invalid.
+  const int32_t min_isr = ParseJavaInt(JavaTrim(value)).value_or(context.config.default_min_insync_replicas);
   // The first partition stands for all, as with Kafka.
   const metadata::PartitionRegistration* first = topic.Partition(PartitionIndex(0));
   const size_t replication_factor = first == nullptr ? 1 : first->replicas.size();

@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
+#include "lib/base/java_text.h"
 
 namespace dohle::replica {
 namespace {
@@ -35,8 +36,8 @@ int64_t RateOf(const metadata::MetadataImage& image, NodeId node_id, std::string
   for (const std::string& resource : {std::to_string(node_id.value()), std::string()}) {
     const auto& configs = image.configs.Find(metadata::ConfigResourceType::kBroker, resource);
     const auto found = configs.find(name);
-    int64_t rate = 0;
-    if (found != configs.end() && absl::SimpleAtoi(found->second, &rate)) return std::max<int64_t>(0, rate);
+    const auto rate = found == configs.end() ? std::nullopt : ParseJavaLong(JavaTrim(found->second));
+    if (rate) return std::max<int64_t>(0, *rate);
   }
   return INT64_MAX;
 }
@@ -50,7 +51,7 @@ ReplicationQuota::Replicas ReplicationQuota::Parse(std::string_view list) const 
         absl::StrSplit(part, absl::MaxSplits(':', 1));
     int32_t partition = 0;
     int32_t broker = 0;
-    if (part == "*") replicas.all = true;
+    if (JavaTrim({part.data(), part.size()}) == "*") replicas.all = true;
     if (!absl::SimpleAtoi(pair.first, &partition) || !absl::SimpleAtoi(pair.second, &broker)) continue;
     if (NodeId(broker) == node_id_) replicas.partitions.insert(PartitionIndex(partition));
   }

@@ -12,7 +12,20 @@
 namespace dohle::server {
 namespace {
 
+// One resource is checked without a pause. This is enough to replace all settings that a broker may have.
+constexpr size_t kMaxChangesPerResource = 4000;
+
+// Checks only the value, because one request can name any number of nodes in restart permits.
+ConfigError CheckRestartPermit(const ConfigChange& change) {
+  if (change.op == AlterOp::kDelete) return {};
+  const Status status = ParseConfigValue(*FindBrokerKey(change.name), change.value.value_or("")).status();
+  if (status.ok()) return {};
+  return {ConfigErrorCode::kInvalidRequest, std::string(Message(status))};
+}
+
 ConfigError CheckBroker(const Services& services, const ResourceChange& resource) {
+  if (!resource.name.empty() && IsRestartPermit(resource.changes))
+    return CheckRestartPermit(resource.changes.front());
   const metadata::ImagePtr image = services.metadata.Current();
   const ConfigView view = BrokerView(services, *image);
   ConfigMap current;
@@ -26,6 +39,11 @@ ConfigError CheckBroker(const Services& services, const ResourceChange& resource
 
 std::optional<ConfigError> SettleHere(const RequestContext& context, const ResourceChange& resource) {
   if (context.dispatcher->role() == ListenerRole::kController) return std::nullopt;
+  if (resource.changes.size() > kMaxChangesPerResource) {
+    return ConfigError{
+        ConfigErrorCode::kInvalidRequest,
+        fmt::format("One request can change at most {} settings of a resource.", kMaxChangesPerResource)};
+  }
   const Services& services = context.services;
   const auto type = static_cast<ConfigResource>(resource.type);
   ConfigError error = CheckAlterRequest(type, resource.name, services.node_id.value(), resource.changes);

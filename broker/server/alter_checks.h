@@ -10,10 +10,13 @@
 #include <utility>
 #include <vector>
 
+#include "broker/server/abbreviate.h"
 #include "broker/server/config/config_alter.h"
 #include "broker/server/controller_call.h"
 #include "broker/server/error_mapping.h"
 #include "lib/base/status.h"
+#include "lib/env/task.h"
+#include "lib/env/yield.h"
 #include "lib/kafka/text.h"
 
 namespace dohle::server {
@@ -37,7 +40,7 @@ using ResourceKey = std::pair<int8_t, std::string>;
 
 // The answers of both requests are alike: one for each resource, in the request's order.
 template <typename Result>
-Result AlterAnswer(const ResourceKey& resource, int16_t error_code, std::string message) {
+Result AlterAnswer(const ResourceKey& resource, int16_t error_code, std::string_view message) {
   Result result;
   result.resource_type = resource.first;
   result.resource_name = kafka::Text::Copy(resource.second);
@@ -45,37 +48,42 @@ Result AlterAnswer(const ResourceKey& resource, int16_t error_code, std::string 
   if (message.empty()) {
     result.error_message.reset();
   } else {
-    result.error_message = kafka::Text(std::move(message));
+    result.error_message = kafka::Text(Abbreviate(message));
   }
   return result;
 }
 
 // Splits `request` into answers that are settled here and the request that is to be forwarded (which borrows
-// from `request`). `to_change` makes a ResourceChange of a resource.
+// from `request`). `to_change` makes a ResourceChange of a resource. Other requests run in between.
 template <typename Request, typename Result, typename ToChange>
-std::map<ResourceKey, Result> SettleAll(const RequestContext& context, const Request& request,
-                                        Request* forward, ToChange to_change) {
+env::Task<std::map<ResourceKey, Result>> SettleAll(const RequestContext& context, const Request& request,
+                                                   Request* forward, ToChange to_change) {
+  constexpr size_t kSettingsPerTurn = 500;
+  env::Pace pace(kSettingsPerTurn);
   std::map<ResourceKey, int> times;
   const auto key_of = [](const auto& resource) {
     return ResourceKey(resource.resource_type, std::string(resource.resource_name.view()));
   };
-  for (const auto& resource : request.resources) ++times[key_of(resource)];
+  for (const auto& resource : request.resources) {
+    ++times[key_of(resource)];
+    if (pace.IsPauseDue()) co_await env::Yield();
+  }
   std::map<ResourceKey, Result> settled;
   forward->validate_only = request.validate_only;
   for (const auto& resource : request.resources) {
+    if (pace.IsPauseDue(1 + resource.configs.size())) co_await env::Yield();
     const ResourceKey key = key_of(resource);
     std::optional<ConfigError> answer =
         times[key] > 1
             ? ConfigError{ConfigErrorCode::kInvalidRequest, "Each resource must appear at most once."}
             : SettleHere(context, to_change(resource));
     if (answer) {
-      settled.emplace(
-          key, AlterAnswer<Result>(key, static_cast<int16_t>(answer->code), std::move(answer->message)));
+      settled.emplace(key, AlterAnswer<Result>(key, static_cast<int16_t>(answer->code), answer->message));
     } else {
       forward->resources.push_back(resource);
     }
   }
-  return settled;
+  co_return settled;
 }
 
 // Adds what the controller said of the forwarded resources: its answers, or for each of them why there are

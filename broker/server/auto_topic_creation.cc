@@ -6,6 +6,7 @@
 #include "broker/server/config/broker_config.h"
 #include "broker/server/controller_call.h"
 #include "broker/server/controller_channel.h"
+#include "broker/server/live_config.h"
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/services.h"
 #include "lib/base/log.h"
@@ -44,8 +45,12 @@ env::Task<StringMap<kafka::ErrorCode>> CreateTopicsAutomatically(Services& servi
   for (const std::string& name : names) {
     CreateTopicsRequest::CreatableTopic topic;
     topic.name = name;
-    topic.num_partitions = kBrokerDefault;
-    topic.replication_factor = kBrokerDefault;
+    // As in Apache Kafka, a value that is set on this broker overrides the controller's default.
+    const EffectiveValues& values = services.live_config.started_with().values;
+    topic.num_partitions = values.Set("num.partitions") ? services.config.num_partitions : kBrokerDefault;
+    topic.replication_factor = static_cast<int16_t>(values.Set("default.replication.factor")
+                                                        ? services.config.default_replication_factor
+                                                        : kBrokerDefault);
     if (name == kConsumerOffsetsTopic) MakeOffsetsTopic(services.config.groups.offsets_topic, &topic);
     request.topics.push_back(std::move(topic));
   }

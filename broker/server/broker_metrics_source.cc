@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <limits>
 
-#include "absl/strings/numbers.h"
 #include "broker/controller/controller.h"
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/group_shard.h"
@@ -20,6 +19,7 @@
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/services.h"
 #include "broker/server/topic_metrics.h"
+#include "lib/base/java_text.h"
 #include "lib/env/env.h"
 #include "lib/kafka/client/member_topics.h"
 
@@ -170,8 +170,8 @@ void BrokerMetricsSource::NoteCluster(const metadata::PartitionRegistration& reg
 int32_t BrokerMetricsSource::MinInsyncReplicas(std::string_view topic) const {
   const metadata::ConfigMap& overrides = image_->configs.Topic(topic);
   const auto found = overrides.find("min.insync.replicas");
-  int32_t number = 0;
-  if (found != overrides.end() && absl::SimpleAtoi(found->second, &number)) return number;
+  const auto number = found == overrides.end() ? std::nullopt : ParseJavaInt(JavaTrim(found->second));
+  if (number) return *number;
   return services_.live_config.Current()->config.topic_defaults.min_insync_replicas;
 }
 
@@ -255,6 +255,13 @@ env::Task<ServerSample> BrokerMetricsSource::CollectServer() {
   ServerSample sample;
   sample.broker_state = kRunning;  // otherwise nobody scrapes
   for (const auto& [id, broker] : image_->cluster.brokers) sample.cluster_brokers += !broker.fenced;
+  const metadata::BrokerRegistration* self = image_->cluster.Broker(services_.node_id);
+  if (self != nullptr && !self->endpoints.empty()) {
+    sample.broker_id = services_.node_id.value();
+    sample.broker_address =
+        ToString(env::Endpoint{self->endpoints.front().host, self->endpoints.front().port});
+  }
+  sample.invalid_settings = services_.live_config.invalid_settings();
   sample.metadata_version = image_->features.metadata_version();
   sample.network_idle_ratio = sample.handler_idle_ratio = idle_ratio_;
   for (const KafkaServer* server : servers_) {

@@ -3,19 +3,22 @@
 #include <string>
 #include <utility>
 
+#include "broker/server/abbreviate.h"
 #include "broker/server/config/config_view.h"
 #include "lib/base/log.h"
 
 namespace dohle::server {
 
 LiveConfig::LiveConfig(LoadedConfig started_with)
-    : started_with_(std::make_shared<const LoadedConfig>(std::move(started_with))) {
+    : started_with_(std::make_shared<const LoadedConfig>(std::move(started_with))),
+      monitor_(started_with_->config.node_id) {
   current_.Set(started_with_);
 }
 
 env::Task<void> LiveConfig::Publish(const metadata::MetadataUpdate& update) {
   using metadata::ConfigResource;
   using metadata::ConfigResourceType;
+  monitor_.Update(update);
   const std::string self = std::to_string(started_with_->config.node_id.value());
   const ConfigResource all_brokers{ConfigResourceType::kBroker, ""};
   const ConfigResource this_broker{ConfigResourceType::kBroker, self};
@@ -31,9 +34,14 @@ env::Task<void> LiveConfig::Publish(const metadata::MetadataUpdate& update) {
   const ConfigView view(started_with_->static_values, own, shared);
   auto config = MakeBrokerConfig(view.values());
   if (!config.ok()) {
-    // The controller validated it; a value of a newer version doesn't stop this one.
     ++errors_;
-    log::Error("config", "the dynamic broker configuration isn't taken over: {}", Message(config.status()));
+    log::Error("config",
+               "The dynamic broker settings conflict, so only the defaults for topics are applied: {}",
+               Abbreviate(Message(config.status())));
+    // The static defaults might delete records that the dynamic defaults keep.
+    auto partial = std::make_shared<LoadedConfig>(*current_.Current());
+    partial->config.topic_defaults = DefaultTopicConfig(view.values());
+    current_.Set(std::move(partial));
     co_return;
   }
   auto next = std::make_shared<const LoadedConfig>(

@@ -8,6 +8,7 @@
 
 #include "broker/metadata/publisher.h"
 #include "broker/server/config/broker_config.h"
+#include "broker/server/stored_config_monitor.h"
 
 namespace dohle::server {
 
@@ -20,6 +21,8 @@ class LiveConfig : public metadata::MetadataPublisher {
   const LoadedConfig& started_with() const { return *started_with_; }
   // Changes of the metadata that couldn't be taken over.
   int64_t errors() const { return errors_; }
+  // Returns the number of stored values that this node cannot use.
+  int64_t invalid_settings() const { return monitor_.invalid_settings(); }
 
   std::string_view name() const override { return "live config"; }
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
@@ -28,6 +31,7 @@ class LiveConfig : public metadata::MetadataPublisher {
   const std::shared_ptr<const LoadedConfig> started_with_;
   metadata::Published<LoadedConfig> current_;
   std::atomic<int64_t> errors_{0};
+  StoredConfigMonitor monitor_;
 };
 
 }  // namespace dohle::server

@@ -252,6 +252,7 @@ env::Task<void> Registration::Leave() {
   // A directory that is lost while the broker is away is to be known as the one that holds what was made
   // last.
   co_await AssignDirectories(kMostLeaveTime);
+  if (!options_.controlled_shutdown) co_return;
   const env::MonotonicTime give_up = env_.clock.Now() + kMostHandOverTime;
   while (env_.clock.Now() < give_up) {
     const StatusOr<Heard> heard = co_await Beat(/*want_shut_down=*/true, kMostLeaveTime);

@@ -43,6 +43,8 @@ struct RegistrationOptions {
   // For how long a registration may be refused for what passes (another broker of that id was there just
   // now): initial.broker.registration.timeout.ms.
   absl::Duration registration_timeout = absl::Seconds(60);
+  // If this is false, Stop() does not ask the controller to move the leaders (controlled.shutdown.enable).
+  bool controlled_shutdown = true;
   // Those that take no new replicas (cordoned.log.dirs, KIP-1066), as of now. Null: none ever.
   std::function<std::vector<DirectoryId>()> cordoned_log_dirs;
   // Called with each registration, once its epoch is known. May be null.

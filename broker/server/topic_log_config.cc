@@ -1,6 +1,10 @@
 #include "broker/server/topic_log_config.h"
 
+#include <algorithm>
+#include <string>
 #include <string_view>
+
+#include "broker/server/config/setting_effect.h"
 
 namespace dohle::server {
 namespace {
@@ -19,7 +23,14 @@ storage::CompressionPolicy Policy(std::string_view type) {
 std::shared_ptr<const storage::LogConfig> LogConfigOf(const LoadedConfig& broker,
                                                       const metadata::MetadataImage& image,
                                                       std::string_view topic) {
-  const TopicConfig config = WithOverrides(broker.config.topic_defaults, image.configs.Topic(topic));
+  const ConfigMap& overrides = image.configs.Topic(topic);
+  TopicConfig config = WithOverrides(broker.config.topic_defaults, overrides);
+  constexpr auto kBroker = metadata::ConfigResourceType::kBroker;
+  if (MustKeepAllRecords(overrides,
+                         image.configs.Find(kBroker, std::to_string(broker.config.node_id.value())),
+                         image.configs.Find(kBroker, ""))) {
+    config.cleanup_delete = config.cleanup_compact = false;
+  }
   return std::make_shared<const storage::LogConfig>(ToLogConfig(config, broker.config));
 }
 
@@ -37,7 +48,8 @@ storage::LogConfig ToLogConfig(const TopicConfig& topic, const BrokerConfig& bro
   log.retention_ms = topic.retention_ms;
   log.retention_bytes = topic.retention_bytes;
   log.file_delete_delay_ms = topic.file_delete_delay_ms;
-  log.delete_retention_ms = topic.delete_retention_ms;
+  // The cleaner adds this to the current time. An overflow would remove tombstones at once instead of never.
+  log.delete_retention_ms = std::min(topic.delete_retention_ms, INT64_MAX / 2);
   log.min_compaction_lag_ms = topic.min_compaction_lag_ms;
   log.max_compaction_lag_ms = topic.max_compaction_lag_ms;
   log.min_cleanable_dirty_ratio = topic.min_cleanable_dirty_ratio;

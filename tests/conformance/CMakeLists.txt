@@ -11,6 +11,10 @@ set_tests_properties(kafka_codec_conformance PROPERTIES LABELS "conformance;long
 dohle_program(config_dump ON_REQUEST SRCS config/config_dump.cc DEPS broker_config)
 add_test(NAME kafka_config_conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/config/run.sh $<TARGET_FILE:config_dump>)
 set_tests_properties(kafka_config_conformance PROPERTIES LABELS "conformance;long" TIMEOUT 900)
+dohle_program(config_values ON_REQUEST SRCS config/config_values.cc DEPS broker_config)
+add_test(NAME kafka_config_values_conformance
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/config/run_values.sh $<TARGET_FILE:config_values>)
+set_tests_properties(kafka_config_values_conformance PROPERTIES LABELS "conformance;long" TIMEOUT 900)
 
 # What the operator writes for its brokers, read by a broker.
 dohle_test(operator_server_properties_test

@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
+#include <set>
 
 #include "broker/server/config/broker_config_internal.h"
+#include "broker/server/config/config_mistakes.h"
+#include "lib/base/java_text.h"
 #include "lib/env/address_bytes.h"
 
 namespace dohle::server {
@@ -46,201 +48,214 @@ void AddOwnDefaults(ConfigMap& values) {
   add("share.coordinator.state.topic.min.isr", "1");
 }
 
-// The search for the nearest name takes a good part of a millisecond.
-constexpr size_t kMostWarnings = 50;
+using Mistakes = std::vector<ConfigMistake>;
 
-void WarnOfUnknownKeys(const ConfigMap& values, std::vector<std::string>& warnings) {
+// The search for the nearest name takes a good part of a millisecond, so only the first keys get a hint.
+constexpr size_t kMaxHints = 50;
+
+void WarnOfUnknownKeys(const ConfigMap& values, Mistakes& warnings) {
   for (const auto& [name, value] : values) {
     if (FindBrokerKey(name) != nullptr) continue;
-    if (ListenerOverrideOf(name)) continue;  // a SASL mechanism's own keys come in between
-    if (warnings.size() == kMostWarnings) {
-      warnings.push_back("more keys are unknown and ignored");
-      return;
-    }
-    const std::string_view nearest = NearestKey(ConfigResource::kBroker, name);
-    warnings.push_back(
-        nearest.empty()
-            ? fmt::format("{} is no configuration key and is ignored", name)
-            : fmt::format("{} is no configuration key and is ignored; did you mean {}?", name, nearest));
+    if (ListenerOverrideOf(name)) continue;  // The name of a SASL mechanism may precede the key.
+    const std::vector<std::string_view> defaults = BrokerSynonymsOfTopicKey(name);
+    std::string_view hint = defaults.empty() ? std::string_view() : defaults.front();
+    if (hint.empty() && warnings.size() < kMaxHints) hint = NearestKey(ConfigResource::kBroker, name);
+    std::string message =
+        fmt::format("{} is ignored, because it is not a configuration key of a broker.", name);
+    if (!hint.empty()) message += fmt::format(" Did you mean {}?", hint);
+    warnings.push_back({{name}, std::move(message)});
   }
 }
 
-// "10.0.0.1:5": the bytes of the address; nothing if it is a name.
+// Returns the bytes of the address in an entry such as "10.0.0.1:5", or nothing if the entry names a host.
 std::optional<std::string> AddressOf(std::string_view override) {
-  std::string_view host = override.substr(0, override.rfind(':'));
+  std::string_view host = JavaTrim(override.substr(0, override.rfind(':')));
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
   std::string bytes = env::AddressBytes(host);
   if (bytes == env::AddressBytes("0.0.0.0")) return std::nullopt;
   return bytes;
 }
 
-void WarnOfHostNames(const EffectiveValues& values, std::vector<std::string>& warnings) {
-  for (const std::string& entry : SplitList(values.String("max.connections.per.ip.overrides"))) {
-    if (AddressOf(entry)) continue;
-    warnings.push_back(fmt::format(
-        "{} in max.connections.per.ip.overrides is ignored: hosts are told apart by their addresses only",
-        entry));
+void WarnOfHostNames(const EffectiveValues& values, Mistakes& warnings) {
+  const std::string key = "max.connections.per.ip.overrides";
+  for (const std::string& entry : SplitList(values.String(key))) {
+    if (entry.empty() || AddressOf(entry)) continue;
+    warnings.push_back(
+        {{key},
+         fmt::format("{} in {} is ignored, because Dohle does not resolve host names. Use an address.", entry,
+                     key)});
   }
 }
 
-Status RefuseWhatCannotBeHonoured(const EffectiveValues& values) {
-  for (const auto& [name, value] : values.set()) {
-    const ConfigKey* key = FindBrokerKey(name);
-    if (key == nullptr || key->treatment != Treatment::kRefused) continue;
-    const auto text = ParseConfigValue(*key, value);
-    if (text.ok() && (text->empty() || DefaultOf(*key) == *text)) continue;
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "{}={} cannot be honoured: {} Remove the key to start without it.", name, value,
-                      key->documentation);
+// Returns the reason if the broker cannot start with `value`, whatever the other settings are.
+std::optional<std::string> CheckSingleValue(const std::string& name, const std::string& value) {
+  const ConfigKey* key = FindBrokerKey(name);
+  if (key == nullptr) return std::nullopt;
+  const StatusOr<std::string> text = ParseConfigValue(*key, value);
+  if (!text.ok()) return fmt::format("{}{}", key->name == name ? "" : name + ": ", Message(text.status()));
+  if (text->empty()) return std::nullopt;
+  if (key->treatment == Treatment::kRefused && DefaultOf(*key) != *text) {
+    return fmt::format("{}={} cannot be honoured: {} Remove the key to start without it.", name, value,
+                       key->documentation);
   }
-  if (const auto selector = values.OptionalString("replica.selector.class");
-      selector && !selector->empty() && *selector != kRackAwareSelector && *selector != kLeaderSelector) {
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
-        "replica.selector.class={} cannot be honoured: Java classes cannot be loaded. Use {} or "
-        "{}.",
-        *selector, kRackAwareSelector, kLeaderSelector);
+  if (name == "replica.selector.class" && *text != kRackAwareSelector && *text != kLeaderSelector) {
+    return fmt::format("{}={} cannot be honoured: Java classes cannot be loaded. Use {} or {}.", name, *text,
+                       kRackAwareSelector, kLeaderSelector);
   }
-  for (const std::string& assignor : values.List("group.consumer.assignors")) {
-    if (assignor == "uniform" || assignor == "range") continue;
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "group.consumer.assignors={} cannot be honoured: Java classes cannot be loaded. Use "
-                      "uniform and range.",
-                      assignor);
-  }
-  return OkStatus();
+  return std::nullopt;
 }
 
-// The rules are those of KafkaConfig.validateValues; the messages that Kafka has are Kafka's.
-Status CheckTimes(const EffectiveValues& v) {
-  for (const std::string_view key : {"log.retention.ms", "log.retention.minutes", "log.retention.hours"}) {
+// The following rules are those of Apache Kafka's KafkaConfig.validateValues(), with its messages.
+void CheckTimes(const EffectiveValues& v, Mistakes& errors) {
+  // Only the most precise retention key counts, and every negative value means that there is no limit.
+  for (const std::string key : {"log.retention.ms", "log.retention.minutes", "log.retention.hours"}) {
     const auto value = v.OptionalInt(key);
-    if (value && *value != -1 && *value < 1) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "requirement failed: {} must be unlimited (-1) or, greater than or equal to 1", key);
+    if (value == 0) {
+      errors.push_back(
+          {{key},
+           fmt::format("requirement failed: {} must be unlimited (-1) or, greater than or equal to 1", key)});
     }
+    if (value) break;
   }
   for (const auto& [key, least] : {std::pair("log.roll.ms", 1), std::pair("log.roll.jitter.ms", 0)}) {
-    if (v.OptionalInt(key).value_or(least) < least) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "requirement failed: {} must be greater than or equal to {}", key, least);
-    }
+    if (v.OptionalInt(key).value_or(least) >= least) continue;
+    errors.push_back(
+        {{key}, fmt::format("requirement failed: {} must be greater than or equal to {}", key, least)});
   }
-  for (const auto& [name, value] : TopicDefaults(v))
-    DOHLE_RETURN_IF_ERROR(ParseConfigValue(*FindKey(ConfigResource::kTopic, name), value).status());
-  const auto ordered = [&](std::string_view small, std::string_view large) -> Status {
-    if (v.Int(small) <= v.Int(large)) return OkStatus();
-    return MakeStatus(StatusCode::kInvalidArgument, "requirement failed: {} must be at most {}, but {} > {}",
-                      small, large, v.Int(small), v.Int(large));
+  const std::string flush_key =
+      v.Text("log.flush.interval.ms") ? "log.flush.interval.ms" : "log.flush.scheduler.interval.ms";
+  const Status flush =
+      ParseConfigValue(*FindKey(ConfigResource::kTopic, "flush.ms"), v.String(flush_key)).status();
+  if (!flush.ok()) errors.push_back({{flush_key}, std::string(Message(flush))});
+  const auto ordered = [&](const std::string& small, const std::string& large) {
+    if (v.Int(small) <= v.Int(large)) return;
+    errors.push_back({{small, large},
+                      fmt::format("requirement failed: {} must be at most {}, but {} > {}", small, large,
+                                  v.Int(small), v.Int(large))});
   };
-  DOHLE_RETURN_IF_ERROR(ordered("replica.fetch.wait.max.ms", "replica.socket.timeout.ms"));
-  DOHLE_RETURN_IF_ERROR(ordered("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"));
-  DOHLE_RETURN_IF_ERROR(ordered("group.min.session.timeout.ms", "group.max.session.timeout.ms"));
+  ordered("replica.fetch.wait.max.ms", "replica.socket.timeout.ms");
+  ordered("replica.fetch.wait.max.ms", "replica.lag.time.max.ms");
   for (const std::string_view protocol : {"consumer", "share", "streams"}) {
     for (const std::string_view what :
          {"session.timeout.ms", "heartbeat.interval.ms", "assignment.interval.ms"}) {
-      const std::string low = fmt::format("group.{}.min.{}", protocol, what);
       const std::string value = fmt::format("group.{}.{}", protocol, what);
-      const std::string high = fmt::format("group.{}.max.{}", protocol, what);
-      DOHLE_RETURN_IF_ERROR(ordered(low, value));
-      DOHLE_RETURN_IF_ERROR(ordered(value, high));
+      ordered(fmt::format("group.{}.min.{}", protocol, what), value);
+      ordered(value, fmt::format("group.{}.max.{}", protocol, what));
     }
   }
-  return OkStatus();
 }
 
-Status CheckSizes(const EffectiveValues& v) {
-  if (v.Int("offsets.topic.compression.codec") < 0 || v.Int("offsets.topic.compression.codec") > 4) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "Invalid value {} for configuration offsets.topic.compression.codec: it is 0 (none), 1 "
-                      "(gzip), 2 (snappy), 3 (lz4) or 4 (zstd)",
-                      v.Int("offsets.topic.compression.codec"));
+void CheckSizes(const EffectiveValues& v, Mistakes& errors) {
+  const std::string codec = "offsets.topic.compression.codec";
+  if (v.Int(codec) < 0 || v.Int(codec) > 4) {
+    errors.push_back({{codec},
+                      fmt::format("Invalid value {} for configuration {}: it is 0 (none), 1 (gzip), 2 "
+                                  "(snappy), 3 (lz4) or 4 (zstd)",
+                                  v.Int(codec), codec)});
   }
   const int64_t threads = std::max<int64_t>(1, v.Int("log.cleaner.threads"));
   if (v.Bool("log.cleaner.enable") && v.Int("log.cleaner.dedupe.buffer.size") / threads <= 1024 * 1024) {
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
-        "requirement failed: log.cleaner.dedupe.buffer.size must be at least 1MB per cleaner thread.");
+    errors.push_back(
+        {{"log.cleaner.dedupe.buffer.size", "log.cleaner.threads"},
+         "requirement failed: log.cleaner.dedupe.buffer.size must be at least 1MB per cleaner thread."});
   }
   if (v.Int("queued.max.request.bytes") > 0 &&
       v.Int("queued.max.request.bytes") < v.Int("socket.request.max.bytes")) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "requirement failed: queued.max.request.bytes must be larger or equal to "
-                      "socket.request.max.bytes");
+    errors.push_back(
+        {{"queued.max.request.bytes", "socket.request.max.bytes"},
+         "requirement failed: queued.max.request.bytes must be larger or equal to socket.request.max.bytes"});
   }
-  return OkStatus();
 }
 
-Status CheckNodeAndDirectories(const EffectiveValues& v, const BrokerConfig& config) {
-  if (v.Int("broker.id") >= 0 && v.Int("broker.id") != v.Int("node.id")) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "You must set `node.id` to the same value as `broker.id`.");
-  }
+void CheckDirectories(const BrokerConfig& config, Mistakes& errors) {
   std::vector<std::string> missing;
   for (const std::string& directory : config.logs.cordoned_log_dirs) {
     if (directory != "*" && !Has(config.logs.log_dirs, directory)) missing.push_back(directory);
   }
-  if (!missing.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "requirement failed: All entries in cordoned.log.dirs must be present in log.dirs or "
-                      "log.dir. Missing entries : {}",
-                      fmt::join(missing, ", "));
+  if (missing.empty() || !config.broker_role) return;
+  errors.push_back(
+      {{"cordoned.log.dirs", "log.dirs", "log.dir"},
+       fmt::format("requirement failed: All entries in cordoned.log.dirs must be present in log.dirs or "
+                   "log.dir. Missing entries : {}",
+                   fmt::join(missing, ", "))});
+}
+
+void CheckNodeAndQuorum(const EffectiveValues& v, const BrokerConfig& config, Mistakes& errors) {
+  const auto fail = [&](std::string message) {
+    errors.push_back({{"broker.id", "node.id", "process.roles", "controller.quorum.voters",
+                       "controller.quorum.bootstrap.servers", "controller.quorum.auto.join.enable"},
+                      std::move(message)});
+  };
+  if (v.Int("broker.id") >= 0 && v.Int("broker.id") != v.Int("node.id")) {
+    fail("You must set `node.id` to the same value as `broker.id`.");
   }
   const auto& voters = config.quorum.voters;
   const bool is_voter = std::any_of(voters.begin(), voters.end(),
                                     [&](const QuorumVoter& voter) { return voter.id == config.node_id; });
-  if (!voters.empty() && is_voter && !config.controller_role) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "If process.roles contains just the 'broker' role, the node id {} must not be included "
-                      "in the set of voters controller.quorum.voters",
-                      config.node_id.value());
+  if (is_voter && !config.controller_role) {
+    fail(
+        fmt::format("If process.roles contains just the 'broker' role, the node id {} must not be included "
+                    "in the set of voters controller.quorum.voters",
+                    config.node_id.value()));
   }
   if (!voters.empty() && !is_voter && config.controller_role) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "If process.roles contains the 'controller' role, the node id {} must be included in "
-                      "the set of voters controller.quorum.voters",
-                      config.node_id.value());
+    fail(
+        fmt::format("If process.roles contains the 'controller' role, the node id {} must be included in "
+                    "the set of voters controller.quorum.voters",
+                    config.node_id.value()));
+  }
+  if (std::any_of(voters.begin(), voters.end(),
+                  [](const QuorumVoter& voter) { return voter.endpoint.host == "0.0.0.0"; })) {
+    fail("controller.quorum.voters cannot use the address 0.0.0.0, to which no node can connect.");
   }
   if (config.quorum.auto_join_enable && !config.controller_role) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "controller.quorum.auto.join.enable is only supported when process.roles contains the "
-                      "'controller' role.");
+    fail(
+        "controller.quorum.auto.join.enable is only supported when process.roles contains the 'controller' "
+        "role.");
   }
   if (!config.controller_role && voters.empty() && config.quorum.bootstrap_servers.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "process.roles=broker needs a quorum to join: set controller.quorum.bootstrap.servers");
+    fail("process.roles=broker needs a quorum to join: set controller.quorum.bootstrap.servers");
   }
-  return OkStatus();
 }
 
-Status ReadConnectionOverrides(const EffectiveValues& v, NetworkConfig& network) {
-  for (const std::string& entry : SplitList(v.String("max.connections.per.ip.overrides"))) {
+void ReadConnectionOverrides(const EffectiveValues& v, NetworkConfig& network, Mistakes& errors) {
+  const std::string key = "max.connections.per.ip.overrides";
+  for (const std::string& entry : SplitList(v.String(key))) {
+    if (entry.empty()) continue;
     const size_t colon = entry.rfind(':');
-    int32_t count = -1;
-    if (colon != std::string::npos && colon > 0) {
-      const char* end = entry.data() + entry.size();
-      if (std::from_chars(entry.data() + colon + 1, end, count).ptr != end) count = -1;
+    const auto count =
+        colon == std::string::npos ? std::nullopt : ParseJavaInt(JavaTrim(entry.substr(colon + 1)));
+    if (!count) {
+      errors.push_back({{key},
+                        fmt::format("Invalid value {} for configuration {}: entries have the form host:count",
+                                    entry, key)});
+    } else if (const auto address = AddressOf(entry)) {
+      network.max_connections_per_ip_overrides[*address] = std::max(0, *count);
     }
-    if (count < 0) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "Invalid value {} for configuration max.connections.per.ip.overrides: entries have "
-                        "the form host:count",
-                        entry);
-    }
-    if (const auto address = AddressOf(entry)) network.max_connections_per_ip_overrides[*address] = count;
   }
-  // Then nobody could connect, brokers neither.
+  // No client and no other broker could connect.
   if (network.max_connections_per_ip == 0 && network.max_connections_per_ip_overrides.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument,
+    errors.push_back({{"max.connections.per.ip", key},
                       "requirement failed: max.connections.per.ip can be set to zero only if "
-                      "max.connections.per.ip.overrides property is set.");
+                      "max.connections.per.ip.overrides property is set."});
   }
-  return OkStatus();
 }
 
-}  // namespace
+void ReadListeners(const EffectiveValues& values, BrokerConfig& config, Mistakes& errors) {
+  auto listeners =
+      ParseListeners(values, {config.broker_role, config.controller_role, config.quorum.standalone});
+  if (listeners.ok()) {
+    config.listeners = std::move(*listeners);
+    return;
+  }
+  errors.push_back(
+      {{"listeners", "advertised.listeners", "listener.security.protocol.map", "controller.listener.names",
+        "inter.broker.listener.name", "security.inter.broker.protocol", "process.roles"},
+       std::string(Message(listeners.status()))});
+}
 
-StatusOr<BrokerConfig> MakeBrokerConfig(const EffectiveValues& values) {
+// Converts the values, and appends an error for each rule between them that is broken.
+BrokerConfig ReadBrokerConfig(const EffectiveValues& values, Mistakes& errors) {
   BrokerConfig config;
   config.node_id = NodeId(values.Int32("node.id"));
   config.broker_role = Has(values.List("process.roles"), "broker");
@@ -253,7 +268,7 @@ StatusOr<BrokerConfig> MakeBrokerConfig(const EffectiveValues& values) {
   config.delete_topic_enable = values.Bool("delete.topic.enable");
   config.topic_defaults = DefaultTopicConfig(values);
   config.network = internal::ReadNetwork(values);
-  DOHLE_RETURN_IF_ERROR(ReadConnectionOverrides(values, config.network));
+  ReadConnectionOverrides(values, config.network, errors);
   config.logs = internal::ReadLogs(values);
   config.replication = internal::ReadReplication(values);
   config.quorum = internal::ReadQuorum(values);
@@ -263,24 +278,71 @@ StatusOr<BrokerConfig> MakeBrokerConfig(const EffectiveValues& values) {
   config.transactions = internal::ReadTransactions(values);
   config.quotas = internal::ReadQuotas(values);
   config.dohle = internal::ReadDohle(values);
-  DOHLE_RETURN_IF_ERROR(CheckTimes(values));
-  DOHLE_RETURN_IF_ERROR(CheckSizes(values));
-  DOHLE_RETURN_IF_ERROR(CheckNodeAndDirectories(values, config));
-  DOHLE_ASSIGN_OR_RETURN(config.listeners, ParseListeners(values, {config.broker_role, config.controller_role,
-                                                                   config.quorum.standalone}));
+  CheckTimes(values, errors);
+  CheckSizes(values, errors);
+  CheckDirectories(config, errors);
+  CheckNodeAndQuorum(values, config, errors);
+  ReadListeners(values, config, errors);
   return config;
 }
 
-StatusOr<LoadedConfig> LoadBrokerConfig(ConfigMap properties) {
-  LoadedConfig loaded;
+// Removes the settings that are invalid on their own, reports them in `errors`, and returns their keys.
+std::set<std::string> RemoveInvalidValues(ConfigMap& properties, Mistakes& errors) {
+  std::set<std::string> removed;
+  for (const auto& [name, value] : properties) {
+    std::optional<std::string> error = CheckSingleValue(name, value);
+    if (!error) continue;
+    errors.push_back({{name}, std::move(*error)});
+    removed.insert(name);
+  }
+  for (const std::string& name : removed) properties.erase(name);
+  return removed;
+}
+
+Status JoinErrors(const Mistakes& errors) {
+  std::string text;
+  for (const ConfigMistake& error : errors) text += (text.empty() ? "" : "\n") + error.message;
+  return MakeStatus(StatusCode::kInvalidArgument, "{}", text);
+}
+
+}  // namespace
+
+StatusOr<BrokerConfig> MakeBrokerConfig(const EffectiveValues& values) {
+  Mistakes errors;
+  BrokerConfig config = ReadBrokerConfig(values, errors);
+  if (!errors.empty()) return JoinErrors({errors.front()});
+  return config;
+}
+
+CheckedConfig CheckBrokerConfig(ConfigMap properties) {
+  CheckedConfig checked;
+  WarnOfUnknownKeys(properties, checked.warnings);
+  const std::set<std::string> invalid = RemoveInvalidValues(properties, checked.errors);
   AddOwnDefaults(properties);
-  WarnOfUnknownKeys(properties, loaded.warnings);
-  DOHLE_ASSIGN_OR_RETURN(loaded.values, EffectiveValues::Parse(properties));
-  DOHLE_RETURN_IF_ERROR(RefuseWhatCannotBeHonoured(loaded.values));
-  DOHLE_ASSIGN_OR_RETURN(loaded.config, MakeBrokerConfig(loaded.values));
-  WarnOfHostNames(loaded.values, loaded.warnings);
-  loaded.static_values = std::move(properties);
-  return loaded;
+  // This can still fail if node.id was copied from a negative broker.id.
+  StatusOr<EffectiveValues> values = EffectiveValues::Parse(properties);
+  if (!values.ok()) {
+    checked.errors.push_back({{"broker.id"}, std::string(Message(values.status()))});
+    return checked;
+  }
+  Mistakes relations;
+  checked.loaded.config = ReadBrokerConfig(*values, relations);
+  for (ConfigMistake& error : relations) {
+    const auto is_invalid = [&](const std::string& key) { return invalid.contains(key); };
+    if (std::ranges::none_of(error.keys, is_invalid)) checked.errors.push_back(std::move(error));
+  }
+  WarnOfHostNames(*values, checked.warnings);
+  checked.loaded.values = std::move(*values);
+  checked.loaded.static_values = std::move(properties);
+  return checked;
+}
+
+StatusOr<LoadedConfig> LoadBrokerConfig(ConfigMap properties) {
+  CheckedConfig checked = CheckBrokerConfig(std::move(properties));
+  if (!checked.errors.empty()) return JoinErrors(checked.errors);
+  for (ConfigMistake& warning : checked.warnings)
+    checked.loaded.warnings.push_back(std::move(warning.message));
+  return std::move(checked.loaded);
 }
 
 }  // namespace dohle::server

@@ -213,8 +213,9 @@ struct LoadedConfig {
   BrokerConfig config;
 };
 
-// Everything that server.properties may say. Unknown keys are warnings; a value that is not allowed, and a
-// key that Dohle can't honour and must not ignore, is kInvalidArgument.
+// Validates and converts static settings. Unknown keys cause warnings. Returns kInvalidArgument with one line
+// for each invalid value and for each key that Dohle can neither honour nor ignore. The program itself calls
+// LoadConfigSources(), which adds the place of each mistake and reports the settings that have no effect.
 StatusOr<LoadedConfig> LoadBrokerConfig(ConfigMap properties);
 
 // Typed from parsed values; checks that the values fit together.

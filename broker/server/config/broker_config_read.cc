@@ -1,8 +1,10 @@
 // From values to the typed BrokerConfig, one part of it each.
 #include <algorithm>
-#include <charconv>
 
 #include "broker/server/config/broker_config_internal.h"
+#include "broker/server/config/host_port.h"
+#include "lib/base/java_text.h"
+#include "lib/base/text_list.h"
 
 namespace dohle::server::internal {
 namespace {
@@ -11,15 +13,14 @@ bool Has(const std::vector<std::string>& items, std::string_view item) {
   return std::find(items.begin(), items.end(), item) != items.end();
 }
 
-// The value was validated as host:port.
-env::Endpoint EndpointOf(std::string_view text) {
-  env::Endpoint endpoint;
-  const size_t colon = text.rfind(':');
-  std::string_view host = text.substr(0, colon);
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  endpoint.host = std::string(host);
-  std::from_chars(text.data() + colon + 1, text.data() + text.size(), endpoint.port);
-  return endpoint;
+// Returns whether two paths differ only in redundant slashes and "." components.
+bool IsSamePath(std::string_view a, std::string_view b) {
+  const auto components = [](std::string_view path) {
+    std::vector<std::string_view> parts = NonEmptyParts(path, '/');
+    std::erase(parts, ".");
+    return parts;
+  };
+  return a.starts_with('/') == b.starts_with('/') && components(a) == components(b);
 }
 
 }  // namespace
@@ -83,12 +84,14 @@ QuorumConfig ReadQuorum(const EffectiveValues& v) {
   for (const std::string& text : v.List("controller.quorum.voters")) {
     const size_t at = text.find('@');
     QuorumVoter voter;
-    voter.id = NodeId(static_cast<int32_t>(std::strtol(text.c_str(), nullptr, 10)));
-    voter.endpoint = EndpointOf(std::string_view(text).substr(at + 1));
+    voter.id = NodeId(*ParseJavaInt(std::string_view(text).substr(0, at)));
+    voter.endpoint = *ParseHostPort(std::string_view(text).substr(at + 1));
+    // If an id is repeated, Apache Kafka uses its last address.
+    std::erase_if(c.voters, [&](const QuorumVoter& earlier) { return earlier.id == voter.id; });
     c.voters.push_back(std::move(voter));
   }
   for (const std::string& text : v.List("controller.quorum.bootstrap.servers")) {
-    c.bootstrap_servers.push_back(EndpointOf(text));
+    c.bootstrap_servers.push_back(*ParseHostPort(text));
   }
   c.standalone =
       c.voters.empty() && c.bootstrap_servers.empty() && Has(v.List("process.roles"), "controller");
@@ -106,7 +109,12 @@ QuorumConfig ReadQuorum(const EffectiveValues& v) {
 
 MetadataLogConfig ReadMetadataLog(const EffectiveValues& v, const LogsConfig& logs) {
   MetadataLogConfig c;
-  c.dir = v.OptionalString("metadata.log.dir").value_or(logs.log_dirs.front());
+  c.dir = v.OptionalString("metadata.log.dir").value_or("");
+  if (c.dir.empty()) c.dir = logs.log_dirs.front();
+  // Other code compares the paths as text to find out whether the metadata has a directory of its own.
+  for (const std::string& directory : logs.log_dirs) {
+    if (IsSamePath(directory, c.dir)) c.dir = directory;
+  }
   c.segment_bytes = static_cast<int32_t>(
       v.OptionalInt("internal.metadata.log.segment.bytes").value_or(v.Int("metadata.log.segment.bytes")));
   c.segment_ms = v.Int("metadata.log.segment.ms");

@@ -131,7 +131,7 @@ TEST(BrokerConfig, RefusesListenersThatDoNotFitTogether) {
   EXPECT_THAT(with("listeners", "PLAINTEXT://:70000"), HasSubstr("the port is 0 to 65535"));
   EXPECT_THAT(with("listeners", "OTHER://:1"),
               HasSubstr("no security protocol is defined for listener OTHER"));
-  EXPECT_THAT(with("listeners", "PLAINTEXT://::1:9092"), HasSubstr("stands in brackets"));
+  EXPECT_THAT(with("controller.quorum.voters", "3@0.0.0.0:9093"), HasSubstr("cannot use the address"));
   EXPECT_THAT(with("advertised.listeners", "PLAINTEXT://0.0.0.0:9092"), HasSubstr("cannot use the address"));
   EXPECT_THAT(with("listener.security.protocol.map", "PLAINTEXT:SASL_SSL,INTERNAL:PLAINTEXT,CONTROLLER:SSL"),
               HasSubstr("uses SASL_SSL, which is not served"));
@@ -181,12 +181,34 @@ TEST(BrokerConfig, ConnectionsOfSomeAddressesHaveLimitsOfTheirOwn) {
 }
 
 TEST(BrokerConfig, WarnsOfUnknownKeys) {
-  const auto loaded = LoadBrokerConfig({{"num.partition", "3"}, {"my.plugin.setting", "x"}});
+  const auto loaded =
+      LoadBrokerConfig({{"num.partition", "3"}, {"my.plugin.setting", "x"}, {"retention.ms", "-1"}});
   ASSERT_TRUE(loaded.ok());
   EXPECT_THAT(
       loaded->warnings,
-      ElementsAre("my.plugin.setting is no configuration key and is ignored",
-                  "num.partition is no configuration key and is ignored; did you mean num.partitions?"));
+      ElementsAre("my.plugin.setting is ignored, because it is not a configuration key of a broker.",
+                  HasSubstr("Did you mean num.partitions?"), HasSubstr("Did you mean log.retention.ms?")));
+}
+
+TEST(BrokerConfig, OnlyTheMostPreciseRetentionKeyCounts) {
+  EXPECT_EQ(LoadBrokerConfig({{"log.retention.hours", "-5"}})->config.topic_defaults.retention_ms, -1);
+  EXPECT_EQ(Refusal({{"log.retention.hours", "0"}, {"log.retention.ms", "5"}}), "accepted");
+}
+
+TEST(BrokerConfig, AControllerDoesNotAdvertiseTheWildcardAddress) {
+  ConfigMap properties = Combined();
+  properties["listeners"] = "PLAINTEXT://:9092,INTERNAL://:9094,CONTROLLER://0.0.0.0:9093";
+  properties["controller.quorum.voters"] = "3@CONTROLLER://kafka-3:19093";
+  const auto loaded = LoadBrokerConfig(properties);
+  ASSERT_TRUE(loaded.ok()) << loaded.status();
+  EXPECT_EQ(ToString(loaded->config.listeners.advertised_controller.at(0).endpoint), "kafka-3:19093");
+}
+
+TEST(BrokerConfig, RecognisesALogDirectoryInAnotherSpelling) {
+  EXPECT_EQ(LoadBrokerConfig({{"log.dirs", "/a,/b"}, {"metadata.log.dir", "/./b/"}})->config.metadata_log.dir,
+            "/b");
+  EXPECT_EQ(LoadBrokerConfig({{"log.dirs", "/a,/b"}, {"metadata.log.dir", "b"}})->config.metadata_log.dir,
+            "b");
 }
 
 TEST(TopicConfig, DefaultsComeFromTheBroker) {

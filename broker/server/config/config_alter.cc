@@ -8,6 +8,7 @@
 
 #include "broker/server/config/broker_config.h"
 #include "broker/server/config/topic_config.h"
+#include "lib/base/java_text.h"
 #include "lib/base/text_list.h"
 
 namespace dohle::server {
@@ -64,13 +65,6 @@ std::optional<int32_t> ParseId(std::string_view text) {
   return id;
 }
 
-// The active controller judges restart permits by what it knows of the whole cluster
-// (controller/restart_permits.h): it doesn't matter which broker hands them on, and of dedicated controllers
-// another one has to.
-bool IsPermit(std::span<const ConfigChange> changes) {
-  return changes.size() == 1 && changes.front().name == "dohle.restart.permit.until.ms";
-}
-
 ConfigError ValidateGroup(const ConfigMap& overrides, const EffectiveValues& broker) {
   for (const auto& [name, value] : overrides) {
     if (FindKey(ConfigResource::kGroup, name) == nullptr) {
@@ -98,7 +92,7 @@ ConfigError ValidateGroup(const ConfigMap& overrides, const EffectiveValues& bro
   }
   const auto effective = [&](const std::string& key) {
     const auto own = overrides.find(key);
-    return own != overrides.end() ? std::strtoll(own->second.c_str(), nullptr, 10)
+    return own != overrides.end() ? ParseJavaLong(JavaTrim(own->second)).value_or(0)
                                   : broker.Int(fmt::format("group.{}", key));
   };
   for (const std::string protocol : {"consumer", "share", "streams"}) {
@@ -242,6 +236,10 @@ ConfigError CheckDynamicNamesAndTypes(const ConfigMap& values, bool cluster_defa
 
 }  // namespace
 
+bool IsRestartPermit(std::span<const ConfigChange> changes) {
+  return changes.size() == 1 && changes.front().name == "dohle.restart.permit.until.ms";
+}
+
 ConfigError CheckAlterRequest(ConfigResource resource, std::string_view resource_name, int32_t node_id,
                               std::span<const ConfigChange> changes) {
   std::set<std::string_view> names;
@@ -265,7 +263,9 @@ ConfigError CheckAlterRequest(ConfigResource resource, std::string_view resource
   if (!of_broker) return {};
   const auto id = ParseId(resource_name);
   if (!id) return InvalidRequest(fmt::format("Node id must be an integer, but it is: {}", resource_name));
-  if (*id != node_id && !(resource == ConfigResource::kBroker && IsPermit(changes))) {
+  // Settings that are stored under another spelling of the id, such as "01", would never take effect.
+  if (resource_name != std::to_string(node_id) &&
+      !(resource == ConfigResource::kBroker && IsRestartPermit(changes))) {
     return InvalidRequest(
         fmt::format("Unexpected broker id, expected {}, but received {}", node_id, resource_name));
   }

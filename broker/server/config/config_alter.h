@@ -31,6 +31,10 @@ struct ConfigError {
   bool ok() const { return code == ConfigErrorCode::kNone; }
 };
 
+// Returns whether `changes` only requests or returns a restart permit. Any broker forwards such a change for
+// any node, because the active controller decides it from the state of the whole cluster.
+bool IsRestartPermit(std::span<const ConfigChange> changes);
+
 // What comes with the request, before any look at values: keys that come twice, null values, unknown
 // operations (`op` outside AlterOp), an unusable resource name (a broker's must be "" or this node's id, but
 // for a restart permit).

@@ -53,8 +53,8 @@ enum class UpdateMode : uint8_t {
 
 // What Dohle does with a key.
 enum class Treatment : uint8_t {
-  kHonoured,  // has the effect that Kafka documents
-  kAccepted,  // has no effect, and none is needed to keep Kafka's promises; its documentation says so
+  kHonoured,  // The key has the effect that Apache Kafka documents.
+  kAccepted,  // The key has no effect, and the broker logs a warning if it is set.
   kRefused,   // ignoring it would break a promise or security: another value than the default is an error
 };
 

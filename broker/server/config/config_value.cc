@@ -6,22 +6,20 @@
 #include <charconv>
 #include <cmath>
 #include <cstdlib>
-#include <limits>
+#include <set>
+#include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "broker/server/config/config_def.h"
+#include "broker/server/config/host_port.h"
+#include "lib/base/java_text.h"
 
 namespace dohle::server {
 namespace {
 
-// String.trim of Java: everything up to the space is white.
-std::string_view Trim(std::string_view text) {
-  while (!text.empty() && static_cast<unsigned char>(text.front()) <= ' ') text.remove_prefix(1);
-  while (!text.empty() && static_cast<unsigned char>(text.back()) <= ' ') text.remove_suffix(1);
-  return text;
-}
-
+// Java's comparisons without case also treat the long s and the dotless i as ASCII letters.
 std::string Lower(std::string_view text) {
-  std::string lower(text);
+  std::string lower = absl::StrReplaceAll(std::string(text), {{"\u017f", "s"}, {"\u0131", "i"}});
   for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
   return lower;
 }
@@ -31,38 +29,11 @@ Status Invalid(const ConfigKey& key, std::string_view value, std::string_view wh
                     key.name, what);
 }
 
-// Integer.parseInt and its siblings: an optional sign and decimal digits.
 template <typename Int>
 std::optional<Int> ParseInteger(std::string_view text) {
-  if (text.starts_with('+')) {
-    text.remove_prefix(1);
-    if (text.starts_with('-')) return std::nullopt;
-  }
-  Int value{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
-
-std::optional<double> ParseDouble(std::string_view text) {
-  if (text.starts_with('+')) {
-    text.remove_prefix(1);
-    if (text.starts_with('-') || text.starts_with('+')) return std::nullopt;
-  }
-  if (text.ends_with('d') || text.ends_with('D') || text.ends_with('f') || text.ends_with('F')) {
-    text.remove_suffix(1);  // Double.parseDouble takes Java's literal suffixes
-  }
-  if (text == "NaN") return std::numeric_limits<double>::quiet_NaN();
-  if (text == "Infinity") return std::numeric_limits<double>::infinity();
-  if (text == "-Infinity") return -std::numeric_limits<double>::infinity();
-  if (text.empty() || text.find_first_not_of("0123456789.eE+-") != std::string_view::npos)
-    return std::nullopt;
-  double value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (end != text.data() + text.size()) return std::nullopt;
-  if (error == std::errc::result_out_of_range) return std::strtod(std::string(text).c_str(), nullptr);
-  if (error != std::errc()) return std::nullopt;
-  return value;
+  const std::optional<int64_t> value = ParseJavaLong(text);
+  if (!value || !std::in_range<Int>(*value)) return std::nullopt;
+  return static_cast<Int>(*value);
 }
 
 template <typename Number, typename Parse>
@@ -79,7 +50,7 @@ Status CheckRange(const ConfigKey& key, Number value, const std::string& text, P
 
 template <typename Int>
 StatusOr<std::string> ParseIntegerValue(const ConfigKey& key, std::string_view raw) {
-  const auto value = ParseInteger<Int>(Trim(raw));
+  const auto value = ParseInteger<Int>(JavaTrim(raw));
   if (!value) return Invalid(key, raw, fmt::format("Not a number of type {}", Name(key.type)));
   const std::string text = std::to_string(*value);
   if (key.validator.kind == Validator::Kind::kRange) {
@@ -123,12 +94,6 @@ Status CheckList(const ConfigKey& key, const std::vector<std::string>& items) {
                         key.name);
     }
   }
-  std::vector<std::string> sorted = items;
-  std::sort(sorted.begin(), sorted.end());
-  if (std::adjacent_find(sorted.begin(), sorted.end()) != sorted.end()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "Configuration '{}' values must not be duplicated.",
-                      key.name);
-  }
   if (rule.a.empty()) return OkStatus();
   for (const std::string& item : items) {
     if (!IsOneOf(item, rule.a)) return Invalid(key, item, "String must be one of: " + Spaced(rule.a));
@@ -141,8 +106,10 @@ bool AllDigits(std::string_view text) {
 }
 
 Status CheckThrottledReplicas(const ConfigKey& key, const std::vector<std::string>& items) {
-  if (items.size() == 1 && items[0] == "*") return OkStatus();
+  // Apache Kafka skips empty items, so "*," and "0:1,,1:2" are valid.
+  if (fmt::format("{}", fmt::join(items, "")) == "*") return OkStatus();
   for (const std::string& item : items) {
+    if (item.empty()) continue;
     const size_t colon = item.find(':');
     if (colon != std::string::npos && AllDigits(std::string_view(item).substr(0, colon)) &&
         AllDigits(std::string_view(item).substr(colon + 1))) {
@@ -154,14 +121,6 @@ Status CheckThrottledReplicas(const ConfigKey& key, const std::vector<std::strin
                                key.name));
   }
   return OkStatus();
-}
-
-// "host:port", "[::1]:port". Kafka takes port 0, too, at which nobody else will ever find the node.
-bool IsHostPort(std::string_view text) {
-  const size_t colon = text.rfind(':');
-  if (colon == std::string_view::npos || colon == 0) return false;
-  const auto port = ParseInteger<int>(text.substr(colon + 1));
-  return port && *port >= 0 && *port <= 65535;
 }
 
 Status CheckQuorumVoters(const ConfigKey& key, const std::vector<std::string>& items) {
@@ -177,21 +136,19 @@ Status CheckQuorumVoters(const ConfigKey& key, const std::vector<std::string>& i
       return MakeStatus(StatusCode::kInvalidArgument, "Failed to parse voter ID as an integer from {}",
                         item.substr(0, at));
     }
-    if (!IsHostPort(std::string_view(item).substr(at + 1))) {
+    if (!ParseHostPort(std::string_view(item).substr(at + 1))) {
       return MakeStatus(StatusCode::kInvalidArgument,
                         "Failed to parse host name from entry {} for the configuration {}. Each entry should "
                         "be in the form `{{id}}@{{host}}:{{port}}`.",
                         item, key.name);
     }
-    if (std::string_view(item).substr(at + 1).starts_with("0.0.0.0:"))
-      return MakeStatus(StatusCode::kInvalidArgument, "Host string (0.0.0.0) is not routeable");
   }
   return OkStatus();
 }
 
 Status CheckBootstrapServers(const ConfigKey& key, const std::vector<std::string>& items) {
   for (const std::string& item : items) {
-    if (!IsHostPort(item)) {
+    if (!ParseHostPort(item)) {
       return MakeStatus(StatusCode::kInvalidArgument,
                         "Failed to parse host name from {} for the configuration {}. Each entry should be in "
                         "the form \"{{host}}:{{port}}\"",
@@ -201,10 +158,17 @@ Status CheckBootstrapServers(const ConfigKey& key, const std::vector<std::string
   return OkStatus();
 }
 
+// Keeps the first occurrence of each item, as Apache Kafka does before it validates a list.
+void RemoveDuplicateItems(std::vector<std::string>* items) {
+  std::set<std::string> seen;
+  std::erase_if(*items, [&](const std::string& item) { return !seen.insert(item).second; });
+}
+
 StatusOr<std::string> ParseListValue(const ConfigKey& key, std::string_view raw) {
-  const std::vector<std::string> items = SplitList(raw);
+  std::vector<std::string> items = SplitList(raw);
   switch (key.validator.kind) {
     case Validator::Kind::kList:
+      RemoveDuplicateItems(&items);
       DOHLE_RETURN_IF_ERROR(CheckList(key, items));
       break;
     case Validator::Kind::kThrottledReplicas:
@@ -222,36 +186,8 @@ StatusOr<std::string> ParseListValue(const ConfigKey& key, std::string_view raw)
   return fmt::format("{}", fmt::join(items, ","));
 }
 
-// One number with a unit out of an ISO-8601 duration ("3D", "1.5S"); false if there is none.
-bool TakeDurationPart(std::string_view& text, char unit, bool fraction) {
-  size_t i = 0;
-  while (i < text.size() && text[i] >= '0' && text[i] <= '9') ++i;
-  if (i == 0) return false;
-  if (fraction && i < text.size() && text[i] == '.') {
-    ++i;
-    while (i < text.size() && text[i] >= '0' && text[i] <= '9') ++i;
-  }
-  if (i == text.size() || text[i] != unit) return false;
-  text.remove_prefix(i + 1);
-  return true;
-}
-
-// PnDTnHnMn.nS without signs, as java.time.Duration.parse takes it; negative ones Kafka refuses.
-bool IsDuration(std::string_view text) {
-  if (!text.starts_with('P')) return false;
-  text.remove_prefix(1);
-  bool any = TakeDurationPart(text, 'D', false);
-  if (text.empty()) return any;
-  if (!text.starts_with('T')) return false;
-  text.remove_prefix(1);
-  any = TakeDurationPart(text, 'H', false);
-  any |= TakeDurationPart(text, 'M', false);
-  any |= TakeDurationPart(text, 'S', true);
-  return any && text.empty();
-}
-
 StatusOr<std::string> ParseStringValue(const ConfigKey& key, std::string_view raw) {
-  const std::string value(Trim(raw));
+  const std::string value(JavaTrim(raw));
   const Validator& rule = key.validator;
   switch (rule.kind) {
     case Validator::Kind::kOneOf:
@@ -268,7 +204,8 @@ StatusOr<std::string> ParseStringValue(const ConfigKey& key, std::string_view ra
     case Validator::Kind::kOffsetReset: {
       constexpr std::string_view kByDuration = "by_duration:";
       if (value != "earliest" && value != "latest" &&
-          !(value.starts_with(kByDuration) && IsDuration(value.substr(kByDuration.size())))) {
+          !(value.starts_with(kByDuration) &&
+            ParseJavaDurationSeconds(value.substr(kByDuration.size())).value_or(-1) >= 0)) {
         return Invalid(key, value,
                        fmt::format("Invalid value `{}` for configuration {}. The value must be either "
                                    "'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'.",
@@ -283,11 +220,11 @@ StatusOr<std::string> ParseStringValue(const ConfigKey& key, std::string_view ra
 }
 
 StatusOr<std::string> ParseDoubleValue(const ConfigKey& key, std::string_view raw) {
-  const auto value = ParseDouble(Trim(raw));
+  const auto value = ParseJavaDouble(JavaTrim(raw));
   if (!value) return Invalid(key, raw, "Not a number of type DOUBLE");
   std::string text = JavaDouble(*value);
   if (key.validator.kind == Validator::Kind::kRange) {
-    DOHLE_RETURN_IF_ERROR(CheckRange(key, *value, text, ParseDouble));
+    DOHLE_RETURN_IF_ERROR(CheckRange(key, *value, text, ParseJavaDouble));
   }
   return text;
 }
@@ -297,7 +234,7 @@ StatusOr<std::string> ParseDoubleValue(const ConfigKey& key, std::string_view ra
 StatusOr<std::string> ParseConfigValue(const ConfigKey& key, std::string_view text) {
   switch (key.type) {
     case ConfigType::kBoolean: {
-      std::string value = Lower(Trim(text));
+      std::string value = Lower(JavaTrim(text));
       if (value != "true" && value != "false") {
         return Invalid(key, text, "Expected value to be either true or false");
       }
@@ -320,14 +257,14 @@ StatusOr<std::string> ParseConfigValue(const ConfigKey& key, std::string_view te
     case ConfigType::kUnknown:
       break;
   }
-  return std::string(Trim(text));
+  return std::string(JavaTrim(text));
 }
 
 std::vector<std::string> SplitList(std::string_view text) {
-  text = Trim(text);
+  text = JavaTrim(text);
   std::vector<std::string> items;
   if (text.empty()) return items;
-  for (const std::string_view part : SplitPlain(text, ',')) items.emplace_back(Trim(part));
+  for (const std::string_view part : SplitPlain(text, ',')) items.emplace_back(JavaTrim(part));
   return items;
 }
 

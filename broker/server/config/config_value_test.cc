@@ -66,6 +66,15 @@ TEST(ConfigValue, Doubles) {
   EXPECT_EQ(JavaDouble(0.00012), "1.2E-4");
 }
 
+TEST(ConfigValue, AcceptsJavasNumberFormats) {
+  EXPECT_EQ(Topic("retention.ms", "\u0663\uff10"), "OK 30");
+  EXPECT_EQ(Topic("retention.ms", "-01"), "OK -1");
+  EXPECT_THAT(Topic("retention.ms", "5\xd9"), ::testing::HasSubstr("Not a number"));
+  EXPECT_EQ(Topic("min.cleanable.dirty.ratio", "0x1p-2d"), "OK 0.25");
+  EXPECT_EQ(Topic("min.cleanable.dirty.ratio", "-NaN"), "OK NaN");
+  EXPECT_THAT(Topic("min.cleanable.dirty.ratio", "0x1"), ::testing::HasSubstr("Not a number"));
+}
+
 TEST(ConfigValue, Booleans) {
   EXPECT_EQ(Topic("preallocate", "yes"),
             "Invalid value yes for configuration preallocate: Expected value to be either true or false");
@@ -100,8 +109,7 @@ TEST(ConfigValue, Lists) {
   EXPECT_EQ(Topic("cleanup.policy", "foo"),
             "Invalid value foo for configuration cleanup.policy: String must be one of: compact, delete");
   EXPECT_EQ(Topic("cleanup.policy", ""), "OK ");
-  EXPECT_EQ(Topic("cleanup.policy", "delete,delete"),
-            "Configuration 'cleanup.policy' values must not be duplicated.");
+  EXPECT_EQ(Topic("cleanup.policy", "delete,compact, delete"), "OK delete,compact");
   EXPECT_EQ(Topic("cleanup.policy", "compact,,delete"),
             "Configuration 'cleanup.policy' values must not be empty.");
   EXPECT_EQ(Topic("cleanup.policy", " compact , delete "), "OK compact,delete");
@@ -127,7 +135,7 @@ TEST(ConfigValue, Quorums) {
   EXPECT_EQ(Broker("controller.quorum.voters", "1@h:9093,x@h:1"),
             "Failed to parse voter ID as an integer from x");
   EXPECT_EQ(Broker("controller.quorum.voters", "1@localhost:0"), "OK 1@localhost:0");
-  EXPECT_EQ(Broker("controller.quorum.voters", "1@0.0.0.0:9093"), "Host string (0.0.0.0) is not routeable");
+  EXPECT_EQ(Broker("controller.quorum.voters", "1@0.0.0.0:9093"), "OK 1@0.0.0.0:9093");
   EXPECT_EQ(
       Broker("controller.quorum.bootstrap.servers", "a:1,b"),
       "Failed to parse host name from b for the configuration controller.quorum.bootstrap.servers. Each "

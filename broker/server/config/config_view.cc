@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/server/config/setting_effect.h"
 #include "broker/server/config/topic_config.h"
 #include "lib/base/check.h"
 
@@ -33,6 +34,9 @@ ConfigEntry Described(const ConfigKey* key, std::string_view name) {
   return entry;
 }
 
+// Apache Kafka describes the keys that exist only dynamically without a default and without documentation.
+bool IsDynamicOnly(const ConfigKey& key) { return key.internal && key.mode == UpdateMode::kClusterWide; }
+
 void TakeSource(ConfigEntry& entry) {
   entry.source = entry.synonyms.empty() ? ConfigSource::kDefault : entry.synonyms.front().source;
 }
@@ -47,9 +51,7 @@ std::string CanonicalOrRaw(const ConfigKey& key, const std::string& value) {
 ConfigMap Allowed(const ConfigMap& dynamic) {
   ConfigMap allowed;
   for (const auto& [name, value] : dynamic) {
-    const ConfigKey* key = FindBrokerKey(name);
-    if (key != nullptr && !ParseConfigValue(*key, value).ok()) continue;
-    allowed.emplace(name, value);
+    if (!WhyStoredSettingIsInvalid(ConfigResource::kBroker, name, value)) allowed.emplace(name, value);
   }
   return allowed;
 }
@@ -111,9 +113,7 @@ std::vector<ConfigSynonym> ConfigView::Synonyms(std::string_view name, const std
   add_all(static_, ConfigSource::kStaticBroker);
   for (const std::string& synonym : names) {
     const ConfigKey* key = FindKey(ConfigResource::kBroker, synonym);
-    // The keys that exist only dynamically have no default in Kafka's KafkaConfig.
-    if (key == nullptr || (key->internal && !key->read_only() && key->mode == UpdateMode::kClusterWide))
-      continue;
+    if (key == nullptr || IsDynamicOnly(*key)) continue;
     if (const auto value = DefaultOf(*key)) add(synonym, *value, ConfigSource::kDefault);
   }
   const auto first = std::find_if(synonyms.begin(), synonyms.end(),
@@ -124,18 +124,23 @@ std::vector<ConfigSynonym> ConfigView::Synonyms(std::string_view name, const std
 
 ConfigEntry ConfigView::DescribeBrokerKey(std::string_view name, std::optional<std::string> value) const {
   const ConfigKey* exact = FindKey(ConfigResource::kBroker, name);
-  ConfigEntry entry = Described(FindBrokerKey(name), name);
+  const std::vector<std::string> names = BrokerSynonyms(name, true);
+  // A key with a listener prefix has the type of the key that it overrides, but no documentation.
+  ConfigEntry entry =
+      Described(exact != nullptr ? exact : FindKey(ConfigResource::kBroker, names.back()), name);
+  if (exact == nullptr || IsDynamicOnly(*exact)) entry.documentation = {};
   entry.read_only = exact == nullptr || exact->read_only();
   if (!entry.sensitive) entry.value = std::move(value);
-  entry.synonyms = Synonyms(name, BrokerSynonyms(name, true), entry.sensitive);
+  entry.synonyms = Synonyms(name, names, entry.sensitive);
   TakeSource(entry);
   return entry;
 }
 
-std::vector<ConfigEntry> ConfigView::DescribeBroker() const {
+std::vector<ConfigEntry> ConfigView::DescribeBroker(bool with_unset_dohle_keys) const {
   std::vector<ConfigEntry> entries;
   for (const ConfigKey& key : KeysOf(ConfigResource::kBroker)) {
-    if (key.internal && values_.Set(key.name) == nullptr) continue;
+    const bool hidden = key.internal || (!with_unset_dohle_keys && IsDohleKey(key.name));
+    if (hidden && values_.Set(key.name) == nullptr) continue;
     const auto text = values_.Text(key.name);
     entries.push_back(DescribeBrokerKey(key.name, text ? std::optional<std::string>(*text) : std::nullopt));
   }

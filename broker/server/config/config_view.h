@@ -54,7 +54,9 @@ class ConfigView {
   const ConfigMap& dynamic_cluster() const { return dynamic_cluster_; }
   const ConfigMap& static_values() const { return static_; }
 
-  std::vector<ConfigEntry> DescribeBroker() const;          // BROKER, this broker's id
+  // Describes this broker. Keys that Apache Kafka does not have are left out unless they are set or
+  // `with_unset_dohle_keys` is true.
+  std::vector<ConfigEntry> DescribeBroker(bool with_unset_dohle_keys = false) const;
   std::vector<ConfigEntry> DescribeClusterDefault() const;  // BROKER, ""
   std::vector<ConfigEntry> DescribeTopic(const ConfigMap& overrides) const;
   std::vector<ConfigEntry> DescribeGroup(const ConfigMap& overrides) const;

@@ -86,6 +86,12 @@ TEST(ConfigView, Broker) {
   EXPECT_EQ(of("background.threads"), "10 5  INT background.threads=10@5;");
 }
 
+TEST(ConfigView, DohleKeysAppearOnlyIfSetOrRequested) {
+  EXPECT_EQ(Of(MakeView().DescribeBroker(), "metrics.port"), "absent");
+  EXPECT_NE(Of(MakeView().DescribeBroker(/*with_unset_dohle_keys=*/true), "metrics.port"), "absent");
+  EXPECT_NE(Of(ConfigView({{"metrics.port", "0"}}, {}, {}).DescribeBroker(), "metrics.port"), "absent");
+}
+
 TEST(ConfigView, ClusterDefault) {
   const auto entries = MakeView().DescribeClusterDefault();
   EXPECT_EQ(entries.size(), 3u);

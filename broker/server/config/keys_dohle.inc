@@ -3,7 +3,7 @@
  "The port of /metrics, /healthz and /readyz; 0 lets the system choose, -1 serves none."},
 {"metrics.host", kString, "0.0.0.0", kLow, kReadOnly, NotEmpty(), kHonoured, kPublic,
  "The address that metrics.port is bound to."},
-{"dohle.log.level", kString, "info", kLow, kReadOnly, OneOf("debug,info,warning,error"), kHonoured, kPublic,
+{"dohle.log.level", kString, "info", kLow, kReadOnly, OneOf("debug,info,warn,warning,error"), kHonoured, kPublic,
  "The least important level that is logged."},
 {"dohle.log.format", kString, "text", kLow, kReadOnly, OneOf("text,json"), kHonoured, kPublic,
  "The form of log lines."},

@@ -6,6 +6,9 @@
 #include <charconv>
 #include <optional>
 
+#include "broker/server/config/host_port.h"
+#include "lib/base/java_text.h"
+
 namespace dohle::server {
 namespace {
 
@@ -36,8 +39,9 @@ StatusOr<ProtocolMap> ParseProtocolMap(const EffectiveValues& values,
   constexpr std::string_view kKey = "listener.security.protocol.map";
   ProtocolMap map;
   for (const std::string& entry : SplitList(values.String(kKey))) {
+    if (entry.empty()) continue;
     const size_t colon = entry.rfind(':');
-    const std::string protocol = colon == std::string::npos ? "" : Upper(entry.substr(colon + 1));
+    const std::string protocol = colon == std::string::npos ? "" : Upper(JavaTrim(entry.substr(colon + 1)));
     const auto known = ProtocolNamed(protocol);
     if (!known) {
       return MakeStatus(
@@ -46,7 +50,7 @@ StatusOr<ProtocolMap> ParseProtocolMap(const EffectiveValues& values,
           "of the protocols PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL",
           entry, kKey);
     }
-    map[Upper(entry.substr(0, colon))] = *known;
+    map[Upper(JavaTrim(entry.substr(0, colon)))] = *known;
   }
   // As Kafka does: with no map of their own, controller listeners speak plain text.
   if (values.Set(kKey) == nullptr) {
@@ -69,11 +73,8 @@ StatusOr<ListenerConfig> ParseListener(std::string_view key, std::string_view te
   ListenerConfig listener;
   listener.name = Upper(text.substr(0, scheme));
   std::string_view host = text.substr(scheme + 3, colon - scheme - 3);
-  if (host.starts_with('[') && host.ends_with(']')) {
-    host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
-    return refuse("an IPv6 address stands in brackets, as in NAME://[::1]:9092");
-  }
+  if (host.starts_with('[')) host.remove_prefix(1);
+  if (host.ends_with(']')) host.remove_suffix(1);
   listener.endpoint.host = std::string(host);
   const std::string_view port = text.substr(colon + 1);
   const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), listener.endpoint.port);
@@ -139,6 +140,8 @@ Status ReadAdvertised(const EffectiveValues& values, const ProtocolMap& map, Lis
     for (const ListenerConfig& listener : advertised) {
       if (Contains(config.controller_listener_names, listener.name)) {
         config.advertised_controller.push_back(listener);
+      } else if (config.broker.empty()) {
+        continue;  // Apache Kafka lets a dedicated controller share its file with the brokers.
       } else if (Named(config.broker, listener.name) == nullptr) {
         return MakeStatus(StatusCode::kInvalidArgument,
                           "advertised.listeners names {}, which is not among the listeners", listener.name);
@@ -153,7 +156,7 @@ Status ReadAdvertised(const EffectiveValues& values, const ProtocolMap& map, Lis
     }
   }
   for (const ListenerConfig& listener : config.advertised) {
-    if (listener.endpoint.host == "0.0.0.0" || listener.endpoint.host == "::") {
+    if (listener.endpoint.host == "0.0.0.0") {
       return MakeStatus(StatusCode::kInvalidArgument,
                         "advertised.listeners cannot use the address {}, to which no client can connect; set "
                         "advertised.listeners to the name by which clients reach this broker",
@@ -161,6 +164,21 @@ Status ReadAdvertised(const EffectiveValues& values, const ProtocolMap& map, Lis
     }
   }
   return OkStatus();
+}
+
+// No node can connect to 0.0.0.0. Like Apache Kafka, a controller that listens there advertises its address
+// in controller.quorum.voters, or else the name of its machine.
+void ReplaceControllerWildcards(const EffectiveValues& values, ListenersConfig& config) {
+  for (ListenerConfig& listener : config.advertised_controller) {
+    if (listener.endpoint.host != "0.0.0.0") continue;
+    listener.endpoint.host.clear();
+    if (listener.name != config.controller_listener_names.front()) continue;
+    for (const std::string& voter : values.List("controller.quorum.voters")) {
+      const size_t at = voter.find('@');
+      if (ParseJavaInt(voter.substr(0, at)) == values.Int32("node.id"))
+        listener.endpoint = *ParseHostPort(voter.substr(at + 1));
+    }
+  }
 }
 
 Status ChooseInterBroker(const EffectiveValues& values, ListenersConfig& config) {
@@ -248,6 +266,7 @@ StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const No
     return MakeStatus(StatusCode::kInvalidArgument, "the listeners must name one that is not a controller's");
   }
   DOHLE_RETURN_IF_ERROR(ReadAdvertised(values, map, config));
+  ReplaceControllerWildcards(values, config);
   if (roles.broker) DOHLE_RETURN_IF_ERROR(ChooseInterBroker(values, config));
   // A controller alone has none of its own: it is where it looks after brokers (failure_detector.h).
   if (const auto name = values.OptionalString("inter.broker.listener.name"); name && !roles.broker)

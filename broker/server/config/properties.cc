@@ -133,28 +133,27 @@ size_t KeyEnd(std::string_view line) {
   return line.size();
 }
 
-Status AddLogicalLine(std::string_view line, int number, ConfigMap& properties) {
+PropertyLine ParseLogicalLine(std::string_view line, int number) {
   const size_t end = KeyEnd(line);
   std::string_view rest = SkipBlanks(line.substr(end));
   if (!rest.empty() && (rest.front() == '=' || rest.front() == ':')) rest = SkipBlanks(rest.substr(1));
   auto key = Unescape(line.substr(0, end));
   auto value = Unescape(rest);
-  if (!key || !value) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "line {}: malformed \\uxxxx escape; it takes four hexadecimal digits", number);
-  }
-  properties[std::move(*key)] = std::move(*value);
-  return OkStatus();
+  if (!key || !value) return {number, "", "", "malformed \\uxxxx escape; it takes four hexadecimal digits"};
+  return {number, std::move(*key), std::move(*value), ""};
 }
 
 }  // namespace
 
-StatusOr<ConfigMap> ParseProperties(std::string_view text) {
+StatusOr<std::vector<PropertyLine>> ParsePropertyLines(std::string_view text) {
   if (text.size() > kMaxPropertiesBytes) {
     return MakeStatus(StatusCode::kInvalidArgument, "the file has {} bytes, more than the {} that are read",
                       text.size(), kMaxPropertiesBytes);
   }
-  ConfigMap properties;
+  // Some editors write a byte order mark. As a part of the first key, it would disable that setting.
+  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  std::vector<PropertyLine> lines;
   int number = 0;
   while (!text.empty()) {
     ++number;
@@ -168,7 +167,18 @@ StatusOr<ConfigMap> ParseProperties(std::string_view text) {
       ++number;
       logical += SkipBlanks(TakeLine(text));
     }
-    DOHLE_RETURN_IF_ERROR(AddLogicalLine(logical, first, properties));
+    lines.push_back(ParseLogicalLine(logical, first));
+  }
+  return lines;
+}
+
+StatusOr<ConfigMap> ParseProperties(std::string_view text) {
+  DOHLE_ASSIGN_OR_RETURN(std::vector<PropertyLine> lines, ParsePropertyLines(text));
+  ConfigMap properties;
+  for (PropertyLine& line : lines) {
+    if (!line.error.empty())
+      return MakeStatus(StatusCode::kInvalidArgument, "line {}: {}", line.number, line.error);
+    properties[std::move(line.key)] = std::move(line.value);
   }
   return properties;
 }

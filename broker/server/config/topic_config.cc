@@ -4,6 +4,7 @@
 #include <charconv>
 #include <cstdlib>
 
+#include "broker/server/config/setting_effect.h"
 #include "lib/base/check.h"
 
 namespace dohle::server {
@@ -184,6 +185,7 @@ TopicConfig WithOverrides(TopicConfig config, const ConfigMap& overrides) {
   const Reader reader(overrides);
   ReadSegments(reader, &config);
   ReadCleaning(reader, &config);
+  if (MustKeepAllRecords(overrides, {}, {})) config.cleanup_delete = config.cleanup_compact = false;
   ReadRecords(reader, &config);
   reader.Read("follower.replication.throttled.replicas", &config.follower_replication_throttled_replicas);
   reader.Read("leader.replication.throttled.replicas", &config.leader_replication_throttled_replicas);

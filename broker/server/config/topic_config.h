@@ -53,8 +53,8 @@ ConfigMap TopicDefaults(const EffectiveValues& broker);
 // The same, typed.
 TopicConfig DefaultTopicConfig(const EffectiveValues& broker);
 
-// `overrides` come from the metadata image and were validated when they were set; what is not valid any more
-// (a key that was removed, a value that a newer release took) is left out, and the default counts.
+// Applies the stored settings of a topic to `defaults`. Unknown keys and invalid values are skipped. If an
+// invalid value concerns retention or compaction, the result neither deletes nor compacts records.
 TopicConfig WithOverrides(TopicConfig defaults, const ConfigMap& overrides);
 
 // What CreateTopics and AlterConfigs check before a topic gets `overrides` (all of them, not only what

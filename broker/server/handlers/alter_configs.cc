@@ -48,9 +48,8 @@ env::Task<AlterConfigsResponse> AlterConfigsHandler::Handle(RequestContext& cont
                                                             const AlterConfigsRequest& request) {
   context.AllowNext();
   AlterConfigsRequest forward;
-  auto answers = SettleAll<AlterConfigsRequest, Result>(
-      context, request, &forward,
-      [&](const auto& resource) { return ToChange(resource, request.validate_only); });
+  const auto to_change = [&](const auto& resource) { return ToChange(resource, request.validate_only); };
+  auto answers = co_await SettleAll<AlterConfigsRequest, Result>(context, request, &forward, to_change);
   if (!forward.resources.empty()) {
     StatusOr<AlterConfigsResponse> done = co_await AskController(context, forward);
     AddControllersAnswers(forward, std::move(done), &answers);

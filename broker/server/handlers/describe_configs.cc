@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "broker/metadata/publisher.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/server/abbreviate.h"
 #include "broker/server/config_answers.h"
 #include "broker/server/error_mapping.h"
 #include "broker/server/loggers.h"
@@ -27,11 +30,17 @@ using metadata::ConfigResourceType;
 using metadata::MetadataImage;
 using Result = DescribeConfigsResponse::DescribeConfigsResult;
 
-constexpr size_t kMostResourcesAtOnce = 20;
+constexpr size_t kDescribedEntriesPerTurn = 500;
 
-void Refuse(ErrorCode error, std::string message, Result* result) {
+// Tools describe all topics of a cluster in one request. This much memory holds about 50,000 topics.
+constexpr size_t kMaxTopicDescriptionBytes = size_t{256} << 20;
+// This limit applies to everything else, such as brokers, groups, errors and repeated topics. Their number
+// does not depend on the size of the cluster, so the client alone would decide the size of the response.
+constexpr size_t kMaxOtherDescriptionBytes = size_t{16} << 20;
+
+void Refuse(ErrorCode error, const std::string& message, Result* result) {
   result->error_code = Code(error);
-  result->error_message = kafka::Text(std::move(message));
+  result->error_message = kafka::Text(Abbreviate(message));
 }
 
 // The broker id that a BROKER resource names; nothing if it is no number.
@@ -60,10 +69,10 @@ bool NamesThisBroker(const RequestContext& context, std::string_view name, std::
 }
 
 std::vector<ConfigEntry> DescribeBroker(const RequestContext& context, const ConfigView& view,
-                                        std::string_view name, Result* result) {
+                                        std::string_view name, bool names_keys, Result* result) {
   if (name.empty()) return view.DescribeClusterDefault();
   if (!NamesThisBroker(context, name, " or empty string", result)) return {};
-  return view.DescribeBroker();
+  return view.DescribeBroker(/*with_unset_dohle_keys=*/names_keys);
 }
 
 std::vector<ConfigEntry> Describe(const RequestContext& context, const MetadataImage& image,
@@ -82,7 +91,8 @@ std::vector<ConfigEntry> Describe(const RequestContext& context, const MetadataI
       }
       return {};
     case ConfigResourceType::kBroker:
-      return DescribeBroker(context, view, name, result);
+      return DescribeBroker(context, view, name,
+                            asked.configuration_keys && !asked.configuration_keys->empty(), result);
     case ConfigResourceType::kBrokerLogger:
       if (name.empty()) {
         Refuse(ErrorCode::kInvalidRequest, "Broker id must not be empty", result);
@@ -108,10 +118,36 @@ std::vector<ConfigEntry> Describe(const RequestContext& context, const MetadataI
   }
 }
 
-bool Wanted(const DescribeConfigsRequest::DescribeConfigsResource& asked, const ConfigEntry& entry) {
-  if (!asked.configuration_keys || asked.configuration_keys->empty()) return true;
-  return std::any_of(asked.configuration_keys->begin(), asked.configuration_keys->end(),
-                     [&](const kafka::Text& key) { return key.view() == entry.name; });
+// Removes the entries that the request does not name, unless it names none.
+void KeepRequestedEntries(const DescribeConfigsRequest::DescribeConfigsResource& asked,
+                          std::vector<ConfigEntry>* entries) {
+  if (!asked.configuration_keys || asked.configuration_keys->empty()) return;
+  std::map<std::string_view, bool> requested;
+  for (const ConfigEntry& entry : *entries) requested.emplace(entry.name, false);
+  for (const kafka::Text& key : *asked.configuration_keys) {
+    if (const auto found = requested.find(key.view()); found != requested.end()) found->second = true;
+  }
+  std::vector<ConfigEntry> kept;
+  for (const ConfigEntry& entry : *entries) {
+    if (requested.at(entry.name)) kept.push_back(entry);
+  }
+  *entries = std::move(kept);
+}
+
+// Estimates the memory that the entries take in the response before it is encoded.
+size_t DescriptionBytes(const std::vector<ConfigEntry>& entries, const DescribeConfigsRequest& request) {
+  size_t bytes = 0;
+  for (const ConfigEntry& entry : entries) {
+    bytes += sizeof(DescribeConfigsResponse::DescribeConfigsResourceResult) + entry.name.size();
+    if (entry.value) bytes += entry.value->size();
+    if (request.include_documentation) bytes += entry.documentation.size();
+    if (!request.include_synonyms) continue;
+    for (const ConfigSynonym& synonym : entry.synonyms) {
+      bytes += sizeof(DescribeConfigsResponse::DescribeConfigsSynonym) + synonym.name.size();
+      if (synonym.value) bytes += synonym.value->size();
+    }
+  }
+  return bytes;
 }
 
 DescribeConfigsResponse::DescribeConfigsResourceResult ToAnswer(ConfigEntry entry,
@@ -126,7 +162,7 @@ DescribeConfigsResponse::DescribeConfigsResourceResult ToAnswer(ConfigEntry entr
   answer.config_type = static_cast<int8_t>(entry.type);
   answer.documentation.reset();
   if (request.include_documentation && !entry.documentation.empty()) {
-    answer.documentation = kafka::Text::Copy(entry.documentation);
+    answer.documentation = kafka::Text(entry.documentation);  // The tables of keys are static.
   }
   if (!request.include_synonyms) return answer;
   for (ConfigSynonym& from : entry.synonyms) {
@@ -147,17 +183,38 @@ env::Task<DescribeConfigsResponse> DescribeConfigsHandler::Handle(RequestContext
   DescribeConfigsResponse response;
   const metadata::ImagePtr image = context.services.metadata.Current();
   const ConfigView view = BrokerView(context.services, *image);
-  env::Pace pace(kMostResourcesAtOnce);
+  env::Pace pace(kDescribedEntriesPerTurn);
+  std::set<std::string_view> described_topics;
+  size_t topic_bytes = 0;
+  size_t other_bytes = 0;
+  bool limit_reported = false;
+  response.results.reserve(request.resources.size());
   for (const auto& asked : request.resources) {
-    Result result;
+    Result& result = response.results.emplace_back();
     result.resource_type = asked.resource_type;
     result.resource_name = asked.resource_name;
-    for (ConfigEntry& entry : Describe(context, *image, view, asked, &result)) {
-      if (Wanted(asked, entry)) result.configs.push_back(ToAnswer(std::move(entry), request));
+    const std::string_view name = asked.resource_name.view();
+    const bool new_topic = asked.resource_type == static_cast<int8_t>(ConfigResourceType::kTopic) &&
+                           image->topics.Find(name) != nullptr && described_topics.insert(name).second;
+    size_t work = 1 + (asked.configuration_keys ? asked.configuration_keys->size() : 0);
+    if (new_topic ? topic_bytes >= kMaxTopicDescriptionBytes : other_bytes >= kMaxOtherDescriptionBytes) {
+      // Only the first of these results has a message, so that the others are no larger than the request.
+      result.error_code = Code(ErrorCode::kInvalidRequest);
+      result.error_message.reset();
+      if (!std::exchange(limit_reported, true)) {
+        result.error_message = "The response is too large. Describe fewer resources in one request.";
+      }
+    } else {
+      std::vector<ConfigEntry> entries = Describe(context, *image, view, asked, &result);
+      work += entries.size();
+      // Entries that the request filters out count too, which also bounds the processor time.
+      if (!new_topic) other_bytes += DescriptionBytes(entries, request) + result.error_message->size();
+      KeepRequestedEntries(asked, &entries);
+      if (new_topic) topic_bytes += DescriptionBytes(entries, request);
+      result.configs.reserve(entries.size());
+      for (ConfigEntry& entry : entries) result.configs.push_back(ToAnswer(std::move(entry), request));
     }
-    response.results.push_back(std::move(result));
-    // Each takes a good part of a millisecond, and some ask for all topics.
-    if (pace.IsPauseDue()) co_await env::Yield();
+    if (pace.IsPauseDue(work)) co_await env::Yield();
   }
   co_return response;
 }

@@ -49,9 +49,9 @@ env::Task<IncrementalAlterConfigsResponse> IncrementalAlterConfigsHandler::Handl
     RequestContext& context, const IncrementalAlterConfigsRequest& request) {
   context.AllowNext();
   IncrementalAlterConfigsRequest forward;
-  auto answers = SettleAll<IncrementalAlterConfigsRequest, Result>(
-      context, request, &forward,
-      [&](const auto& resource) { return ToChange(resource, request.validate_only); });
+  const auto to_change = [&](const auto& resource) { return ToChange(resource, request.validate_only); };
+  auto answers =
+      co_await SettleAll<IncrementalAlterConfigsRequest, Result>(context, request, &forward, to_change);
   if (!forward.resources.empty()) {
     StatusOr<IncrementalAlterConfigsResponse> done = co_await AskController(context, forward);
     AddControllersAnswers(forward, std::move(done), &answers);

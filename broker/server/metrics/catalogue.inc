@@ -2,6 +2,7 @@
 // JMX exporter make of Kafka's MBeans and those of kafka_exporter, as dashboards query them; dohle_ ones are our own. Type kQuantiles:
 // a gauge with the label quantile, and counters with _count and _sum. Included by catalogue.cc.
 {"dohle_cluster_lags_left_out", kGauge, "", "The number of pairs of group and partition that exceed the limit on series."},
+{"dohle_config_invalid_settings", kGauge, "", "The number of stored settings that this node cannot use. If one of them concerns retention, the affected topics keep all records."},
 {"dohle_consumergroup_stale_partitions", kGauge, "consumergroup,topic", "The number of partitions whose lag is unknown or comes from an earlier measurement."},
 {"dohle_group_coordinator_partition_loaded", kGauge, "partition", "1 for each partition of __consumer_offsets whose groups this broker publishes."},
 {"dohle_group_coordinator_partitions", kGauge, "", "The number of partitions of __consumer_offsets in the cluster."},
@@ -11,6 +12,7 @@
 {"dohle_scrape_duration_seconds", kGauge, "", "How long the last scrape took to collect and write."},
 {"dohle_scrape_partitions", kGauge, "", "Partitions that the last scrape visited."},
 {"dohle_storage_errors_total", kCounter, "", "Requests that the storage refused: disk full, read-only or failed, or stored records corrupt."},
+{"kafka_broker_info", kGauge, "address,id", "1, with the id and the first advertised address of this broker."},
 {"kafka_brokers", kGauge, "", "Brokers of the cluster that are registered and not fenced."},
 {"kafka_cluster_partition_atminisr", kGauge, "topic,partition", "1 if the in-sync set has just min.insync.replicas members."},
 {"kafka_cluster_partition_insyncreplicascount", kGauge, "topic,partition", "Members of the in-sync set."},

@@ -90,6 +90,10 @@ struct FetcherSample {
 struct ServerSample {
   int32_t broker_state = 0;  // BrokerState of Kafka: 3 = running
   int64_t cluster_brokers = 0;
+  int32_t broker_id = -1;
+  std::string
+      broker_address;  // The first advertised host:port. It is empty if this node is not a registered broker.
+  int64_t invalid_settings = 0;
   int64_t metadata_version = 0;
   double network_idle_ratio = 1;  // 0 to 1
   double handler_idle_ratio = 1;

@@ -21,8 +21,8 @@ SKIPPED = {
     "consumer_group_heartbeat_refusals": MODERN_GROUPS,
 }
 
-# Keys of DescribeConfigs that only this broker has.
-OWN_CONFIGS = ("dohle.cluster.id", "dohle.event.loops", "dohle.initial.controllers", "dohle.io.threads", "dohle.log.format", "dohle.log.level", "dohle.release.version", "metrics.host", "metrics.port")
+# The harness sets this key only for Dohle. DescribeConfigs must not return any other key that Apache Kafka lacks.
+OWN_CONFIGS = ("metrics.port",)
 
 # (scenario, how the request begins): (what is found in Apache's answer, what stands there instead, why)
 ANSWERS = {
@@ -34,6 +34,14 @@ ANSWERS = {
     ("produce_wrong_offset_deltas", "Produce"): (
         r'"errorCode": 0, "baseOffset": [02],', '"errorCode": 87, "baseOffset": -1,',
         "such a batch would give two records one offset, or one record none: every later reader of the log would have to bear it"),
+    ("alter_client_quotas_valid", "AlterClientQuotas"): (
+        r'"errorCode": 0, "errorMessage": null',
+        '"errorCode": 42, "errorMessage": "Dohle does not enforce client quotas, so they cannot be changed."',
+        "A stored quota would suggest a limit that Dohle does not enforce."),
+    ("scram_credential_valid", "AlterUserScramCredentials"): (
+        r'"errorCode": 0, "errorMessage": null',
+        '"errorCode": 33, "errorMessage": "Dohle does not support SCRAM authentication, so credentials cannot be changed."',
+        "A stored credential would suggest that Dohle authenticates its clients."),
 }
 
 _KEYS = {str(key) for key, _ in NOT_ANNOUNCED}

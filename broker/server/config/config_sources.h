@@ -1,0 +1,28 @@
+// Combines the sources of a broker's static configuration: the properties file, the environment variables
+// and the command line. Later sources override earlier ones.
+//
+// The function is pure and may be called on any thread.
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/server/config/broker_config.h"
+#include "broker/server/config/kafka_environment.h"
+
+namespace dohle::server {
+
+struct ConfigSources {
+  std::string file_name;  // The name that messages use for the properties file.
+  std::string file_text;  // Empty if there is no file.
+  Environment environment;
+  std::vector<std::pair<std::string, std::string>> overrides;  // The keys and values of --override, in order.
+};
+
+// Returns the configuration, with a warning for each setting that has no effect. If the broker cannot start,
+// returns kInvalidArgument with one line for each mistake. Every message begins with the line of the file,
+// the variable or the option that it is about.
+StatusOr<LoadedConfig> LoadConfigSources(const ConfigSources& sources);
+
+}  // namespace dohle::server

@@ -1,0 +1,31 @@
+// Translates environment variables into broker settings by the rules of the official apache/kafka image
+// (KIP-975).
+//
+// The function is pure and may be called on any thread.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "broker/server/config/config_def.h"
+
+namespace dohle::server {
+
+// Maps the name of each environment variable to its value.
+using Environment = std::map<std::string, std::string, std::less<>>;
+
+struct EnvironmentSetting {
+  std::string key;
+  std::string value;
+  std::string variable;  // The variable that the setting comes from.
+};
+
+// Returns the settings that override `file`, which holds the settings of the properties file.
+//
+// KAFKA_A_B__C___D sets the key a.b_c-d, and CLUSTER_ID sets dohle.cluster.id unless `file` does. The
+// variables that configure Java, and those that Kubernetes injects for a Service, are skipped.
+std::vector<EnvironmentSetting> SettingsFromEnvironment(const Environment& environment,
+                                                        const ConfigMap& file);
+
+}  // namespace dohle::server

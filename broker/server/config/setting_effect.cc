@@ -1,0 +1,110 @@
+#include "broker/server/config/setting_effect.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "broker/server/config/topic_config.h"
+#include "lib/base/java_text.h"
+
+namespace dohle::server {
+namespace {
+
+constexpr std::string_view kRetentionTopicKeys[] = {
+    "cleanup.policy",        "delete.retention.ms", "max.compaction.lag.ms", "min.cleanable.dirty.ratio",
+    "min.compaction.lag.ms", "retention.bytes",     "retention.ms"};
+
+// Apache Kafka can change these keys while it runs, but Dohle reads them only from its static configuration.
+constexpr std::string_view kStaticOnlyKeys[] = {"listener.security.protocol.map", "listeners",
+                                                "num.recovery.threads.per.data.dir", "num.replica.fetchers"};
+
+// These keys are read only from the metadata.
+constexpr std::string_view kStoredOnlyKeys[] = {
+    "dohle.restart.permit.until.ms", "follower.replication.throttled.rate",
+    "leader.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second"};
+
+// Only these keys take effect with the prefix "listener.name.<listener>.".
+constexpr std::string_view kPerListenerKeys[] = {"max.connection.creation.rate", "max.connections"};
+
+// Returns the reason if `name` has no effect wherever it is set.
+std::optional<std::string> WhyKeyIsIgnored(ConfigResource resource, std::string_view name) {
+  const auto base = resource == ConfigResource::kBroker ? ListenerOverrideOf(name) : std::nullopt;
+  if (base) {
+    if (std::ranges::count(kPerListenerKeys, *base) > 0) return std::nullopt;
+    return fmt::format("{} is ignored, because Dohle does not support this setting for a single listener.",
+                       name);
+  }
+  const ConfigKey* key = FindKey(resource, name);
+  if (key == nullptr || key->treatment == Treatment::kHonoured) return std::nullopt;
+  return fmt::format("{} is ignored, because this setting has no effect in Dohle.", name);
+}
+
+}  // namespace
+
+std::optional<std::string> WhyStaticSettingIsIgnored(std::string_view name) {
+  if (std::ranges::count(kStoredOnlyKeys, name) > 0) {
+    return fmt::format("{} is ignored, because it can only be set dynamically.", name);
+  }
+  return WhyKeyIsIgnored(ConfigResource::kBroker, name);
+}
+
+std::optional<std::string> WhyStoredSettingIsIgnored(ConfigResource resource, std::string_view name) {
+  if (auto reason = WhyKeyIsIgnored(resource, name)) return reason;
+  const bool broker = resource == ConfigResource::kBroker;
+  if ((broker ? FindBrokerKey(name) : FindKey(resource, name)) == nullptr) {
+    return fmt::format("{} is ignored, because it is not a configuration key.", name);
+  }
+  if (broker && std::ranges::count(kStaticOnlyKeys, name) > 0) {
+    return fmt::format(
+        "{} is ignored, because Dohle cannot change it dynamically. Set it in server.properties and restart "
+        "the broker.",
+        name);
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> WhyStoredSettingIsInvalid(ConfigResource resource, std::string_view name,
+                                                     std::string_view value) {
+  const bool broker = resource == ConfigResource::kBroker;
+  const ConfigKey* key = broker ? FindBrokerKey(name) : FindKey(resource, name);
+  if (key == nullptr) return std::nullopt;
+  if (key->name == name && key->read_only()) return fmt::format("{} cannot be set dynamically", name);
+  const StatusOr<std::string> text = ParseConfigValue(*key, value);
+  if (!text.ok()) return std::string(Message(text.status()));
+  if (!broker) return std::nullopt;
+  // The table of keys has no ranges for these keys, because Apache Kafka checks them separately.
+  const int64_t number = ParseJavaLong(*text).value_or(0);
+  const bool out_of_range = (name == "log.retention.ms" && number == 0) ||
+                            (name == "log.roll.ms" && number < 1) ||
+                            ((name == "log.roll.jitter.ms" || name == "log.flush.interval.ms") && number < 0);
+  if (out_of_range)
+    return fmt::format("Invalid value {} for configuration {}: Value is too small", number, name);
+  return std::nullopt;
+}
+
+bool IsRetentionKey(ConfigResource resource, std::string_view name) {
+  return std::ranges::any_of(kRetentionTopicKeys, [&](std::string_view topic_key) {
+    if (resource == ConfigResource::kTopic) return topic_key == name;
+    return resource == ConfigResource::kBroker &&
+           std::ranges::count(BrokerSynonymsOfTopicKey(topic_key), name) > 0;
+  });
+}
+
+bool MustKeepAllRecords(const ConfigMap& topic, const ConfigMap& this_broker, const ConfigMap& all_brokers) {
+  return std::ranges::any_of(kRetentionTopicKeys, [&](std::string_view topic_key) {
+    if (const auto found = topic.find(topic_key); found != topic.end()) {
+      return WhyStoredSettingIsInvalid(ConfigResource::kTopic, topic_key, found->second).has_value();
+    }
+    for (const ConfigMap* defaults : {&this_broker, &all_brokers}) {
+      if (defaults->empty()) continue;
+      for (const std::string_view broker_key : BrokerSynonymsOfTopicKey(topic_key)) {
+        const auto found = defaults->find(broker_key);
+        if (found == defaults->end()) continue;
+        return WhyStoredSettingIsInvalid(ConfigResource::kBroker, broker_key, found->second).has_value();
+      }
+    }
+    return false;
+  });
+}
+
+}  // namespace dohle::server

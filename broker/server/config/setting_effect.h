@@ -1,0 +1,34 @@
+// Decides whether a setting takes effect, and what happens to the records when a stored setting is invalid.
+//
+// The metadata can hold invalid values, because another version of Dohle or of Apache Kafka may have accepted
+// them, and because a controller does not validate broker settings. The functions are pure and may be called
+// on any thread.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "broker/server/config/config_def.h"
+
+namespace dohle::server {
+
+// Returns a sentence for the log if `name` is a known broker key that has no effect in server.properties.
+std::optional<std::string> WhyStaticSettingIsIgnored(std::string_view name);
+
+// Returns a sentence for the log if the key `name` has no effect when it is stored in the metadata.
+std::optional<std::string> WhyStoredSettingIsIgnored(ConfigResource resource, std::string_view name);
+
+// Returns the reason if a stored value cannot be used. Unknown keys are ignored, but they are not invalid.
+std::optional<std::string> WhyStoredSettingIsInvalid(ConfigResource resource, std::string_view name,
+                                                     std::string_view value);
+
+// Returns whether the topic or broker key `name` decides when records are deleted or compacted.
+bool IsRetentionKey(ConfigResource resource, std::string_view name);
+
+// Returns whether a retention or cleanup setting that applies to a topic is invalid, in which case the topic
+// must be neither deleted from nor compacted. The arguments are the stored settings of the topic, of this
+// broker and of all brokers. An invalid setting does not count if a valid one overrides it.
+bool MustKeepAllRecords(const ConfigMap& topic, const ConfigMap& this_broker, const ConfigMap& all_brokers);
+
+}  // namespace dohle::server

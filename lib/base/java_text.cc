@@ -1,0 +1,146 @@
+#include "lib/base/java_text.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <cstdlib>
+#include <limits>
+#include <string>
+
+namespace dohle {
+namespace {
+
+constexpr std::string_view kDecimalDigits = "0123456789";
+constexpr std::string_view kHexadecimalDigits = "0123456789abcdefABCDEF";
+
+// The digit zero of each script in Unicode's basic plane. The digits one to nine follow it.
+constexpr uint32_t kUnicodeZeros[] = {
+    0x0030, 0x0660, 0x06f0, 0x07c0, 0x0966, 0x09e6, 0x0a66, 0x0ae6, 0x0b66, 0x0be6, 0x0c66, 0x0ce6, 0x0d66,
+    0x0de6, 0x0e50, 0x0ed0, 0x0f20, 0x1040, 0x1090, 0x17e0, 0x1810, 0x1946, 0x19d0, 0x1a80, 0x1a90, 0x1b50,
+    0x1bb0, 0x1c40, 0x1c50, 0xa620, 0xa8d0, 0xa900, 0xa9d0, 0xa9f0, 0xaa50, 0xabf0, 0xff10};
+
+// Removes one character from `text`, which must not be empty, and returns its value if it is a digit.
+std::optional<char> TakeUnicodeDigit(std::string_view& text) {
+  const auto lead = static_cast<uint8_t>(text.front());
+  const size_t size = lead < 0x80 ? 1 : lead >= 0xc2 && lead < 0xe0 ? 2 : lead >= 0xe0 && lead < 0xf0 ? 3 : 0;
+  if (size == 0 || size > text.size()) return std::nullopt;
+  uint32_t code = size == 1 ? lead : lead & (size == 2 ? 0x1fU : 0x0fU);
+  for (size_t i = 1; i < size; ++i) {
+    const auto byte = static_cast<uint8_t>(text[i]);
+    if ((byte & 0xc0) != 0x80) return std::nullopt;
+    code = code << 6 | (byte & 0x3fU);
+  }
+  if (size == 3 && code < 0x800) return std::nullopt;
+  text.remove_prefix(size);
+  for (const uint32_t zero : kUnicodeZeros) {
+    if (code >= zero && code <= zero + 9) return static_cast<char>('0' + (code - zero));
+  }
+  return std::nullopt;
+}
+
+// Removes the first character of `text` if it is one of `characters`, and returns whether it did.
+bool TakeOneOf(std::string_view& text, std::string_view characters) {
+  if (text.empty() || characters.find(text.front()) == std::string_view::npos) return false;
+  text.remove_prefix(1);
+  return true;
+}
+
+// Removes the leading characters of `text` that are among `characters`, and returns their number.
+size_t TakeAllOf(std::string_view& text, std::string_view characters) {
+  const size_t count = std::min(text.find_first_not_of(characters), text.size());
+  text.remove_prefix(count);
+  return count;
+}
+
+// Removes an optional sign from `text` and returns whether it was a minus.
+bool TakeMinus(std::string_view& text) {
+  const bool minus = text.starts_with('-');
+  TakeOneOf(text, "+-");
+  return minus;
+}
+
+// Removes one component of a duration, such as "-3D", and adds it to `seconds`. Returns whether it was there.
+bool TakeDurationComponent(std::string_view& text, std::string_view unit, double unit_seconds,
+                           double* seconds) {
+  constexpr size_t kMaxFractionDigits = 9;
+  std::string_view rest = text;
+  TakeMinus(rest);
+  if (TakeAllOf(rest, kDecimalDigits) == 0) return false;
+  if (unit_seconds == 1 && TakeOneOf(rest, ".,") && TakeAllOf(rest, kDecimalDigits) > kMaxFractionDigits)
+    return false;
+  std::string number(text.substr(0, text.size() - rest.size()));
+  if (!TakeOneOf(rest, unit)) return false;
+  std::replace(number.begin(), number.end(), ',', '.');
+  *seconds += std::strtod(number.c_str(), nullptr) * unit_seconds;
+  text = rest;
+  return true;
+}
+
+}  // namespace
+
+std::string_view JavaTrim(std::string_view text) {
+  while (!text.empty() && static_cast<unsigned char>(text.front()) <= ' ') text.remove_prefix(1);
+  while (!text.empty() && static_cast<unsigned char>(text.back()) <= ' ') text.remove_suffix(1);
+  return text;
+}
+
+std::optional<int64_t> ParseJavaLong(std::string_view text) {
+  std::string ascii = TakeMinus(text) ? "-" : "";
+  while (!text.empty()) {
+    const std::optional<char> digit = TakeUnicodeDigit(text);
+    if (!digit) return std::nullopt;
+    ascii.push_back(*digit);
+  }
+  int64_t value = 0;
+  if (std::from_chars(ascii.data(), ascii.data() + ascii.size(), value).ec != std::errc())
+    return std::nullopt;
+  return value;
+}
+
+std::optional<int32_t> ParseJavaInt(std::string_view text) {
+  const std::optional<int64_t> value = ParseJavaLong(text);
+  if (!value || *value < INT32_MIN || *value > INT32_MAX) return std::nullopt;
+  return static_cast<int32_t>(*value);
+}
+
+std::optional<double> ParseJavaDouble(std::string_view text) {
+  std::string_view rest = text;
+  const double sign = TakeMinus(rest) ? -1 : 1;
+  if (rest == "NaN") return std::numeric_limits<double>::quiet_NaN();
+  if (rest == "Infinity") return sign * std::numeric_limits<double>::infinity();
+  const bool hexadecimal = rest.starts_with("0x") || rest.starts_with("0X");
+  if (hexadecimal) rest.remove_prefix(2);
+  const std::string_view digits = hexadecimal ? kHexadecimalDigits : kDecimalDigits;
+  size_t digit_count = TakeAllOf(rest, digits);
+  if (TakeOneOf(rest, ".")) digit_count += TakeAllOf(rest, digits);
+  if (digit_count == 0) return std::nullopt;
+  if (TakeOneOf(rest, hexadecimal ? "pP" : "eE")) {
+    TakeMinus(rest);
+    if (TakeAllOf(rest, kDecimalDigits) == 0) return std::nullopt;
+  } else if (hexadecimal) {
+    return std::nullopt;
+  }
+  const std::string number(text.substr(0, text.size() - rest.size()));
+  TakeOneOf(rest, "dDfF");
+  if (!rest.empty()) return std::nullopt;
+  return std::strtod(number.c_str(), nullptr);
+}
+
+std::optional<double> ParseJavaDurationSeconds(std::string_view text) {
+  const double sign = TakeMinus(text) ? -1 : 1;
+  if (!TakeOneOf(text, "pP")) return std::nullopt;
+  double seconds = 0;
+  bool complete = TakeDurationComponent(text, "dD", 86400, &seconds);
+  // Java refuses a capital T that nothing follows, but it overlooks a small one.
+  if (text == "T") return std::nullopt;
+  if (TakeOneOf(text, "tT")) {
+    complete |= TakeDurationComponent(text, "hH", 3600, &seconds);
+    complete |= TakeDurationComponent(text, "mM", 60, &seconds);
+    complete |= TakeDurationComponent(text, "sS", 1, &seconds);
+  }
+  if (!complete || !text.empty() || !(std::fabs(seconds) <= static_cast<double>(INT64_MAX)))
+    return std::nullopt;
+  return sign * seconds;
+}
+
+}  // namespace dohle
