@@ -9,7 +9,7 @@ import re
 import pytest
 
 from harness.packages import ROOT
-from harness.scenario import check, equal
+from harness.scenario import check
 
 CONFIG = ROOT / "broker/server/config"
 KEY = r'"([a-z][a-z0-9]*(?:\.[a-z0-9]+)*)"'
@@ -68,9 +68,9 @@ def used_broker_keys(users):
 
 
 def compare(table, used):
-    equal([], [key for key, effective in table.items() if effective and key not in used], "Keys that are marked kHonoured but that no code uses")
-    equal([], [key for key, effective in table.items() if not effective and key in used - READ_BUT_IGNORED],
-          "Keys that the code uses but that are not marked kHonoured")
+    unused = [key for key, effective in table.items() if effective and key not in used]
+    unmarked = [key for key, effective in table.items() if not effective and key in used - READ_BUT_IGNORED]
+    check(not unused and not unmarked, f"Marked kHonoured but not used: {unused}. Used but not marked kHonoured: {unmarked}.")
 
 
 def test_every_topic_key_takes_effect_or_is_reported(users):
