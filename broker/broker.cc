@@ -32,6 +32,7 @@
 #include "broker/server/metrics/request_metrics_table.h"
 #include "broker/server/own_broker_epoch.h"
 #include "broker/server/producer_id_allocator.h"
+#include "broker/server/record_workers.h"
 #include "broker/server/registration.h"
 #include "broker/server/replication_context.h"
 #include "broker/server/services.h"
@@ -110,6 +111,7 @@ struct Broker::Parts {
   server::RequestMetricsTable request_metrics{server_metrics};
   server::TopicMetricsTable topic_metrics{server_metrics};
   server::WaitingRequests waiting;
+  server::RecordWorkers record_workers{env.blocking_pool, config().dohle.io_threads};
   std::unique_ptr<server::AdminEndpoint> admin;
   Listeners listeners;
   std::unique_ptr<storage::LogRegistry> logs;
@@ -287,6 +289,7 @@ void Broker::Parts::MakeServices() {
                        *replicas,
                        replicas->leader_quota(),
                        *groups,
+                       record_workers,
                        *producer_ids,
                        *fetch_sessions,
                        server_metrics,

@@ -9,6 +9,7 @@
 #include "broker/replica/closing_logs.h"
 #include "broker/storage/disk_diagnosis.h"
 #include "lib/base/log.h"
+#include "lib/env/time_slice.h"
 
 namespace dohle::replica {
 namespace {
@@ -304,7 +305,9 @@ env::Task<void> ReplicaSet::RemoveWhatIsDue() {
 
 env::Task<std::vector<DirectorySummary>> ReplicaSet::DescribeDirectories() {
   std::map<DirectoryId, DirectorySummary> by_directory;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const auto& partition : partitions_.All()) {
+    if (slice.IsOver()) co_await slice.Pause();
     PartitionSummary own = co_await partition->Summarize();
     if (own.future) by_directory[own.future->directory_id].futures.emplace_back(own.partition, *own.future);
     by_directory[own.directory_id].partitions.push_back(std::move(own));

@@ -64,9 +64,12 @@ env::Task<StringMap<kafka::ErrorCode>> CreateTopicsAutomatically(Services& servi
   for (const auto& result : created->message.topics) {
     const auto error = static_cast<kafka::ErrorCode>(result.error_code);
     if (error == kafka::ErrorCode::kNone || error == kafka::ErrorCode::kTopicAlreadyExists) continue;
-    log::Warning("server", "topic {} can't be created automatically: {} {}", result.name.view(),
-                 kafka::Name(error),
-                 result.error_message ? result.error_message->view() : std::string_view());
+    // One line is enough, because the topics of a request usually fail for the same reason.
+    if (failed.empty()) {
+      log::Warning("server", "topic {} can't be created automatically: {} {}", result.name.view(),
+                   kafka::Name(error),
+                   result.error_message ? result.error_message->view() : std::string_view());
+    }
     failed.emplace(std::string(result.name.view()), error);
   }
   co_return failed;

@@ -36,6 +36,7 @@ class DepartedBrokers;
 class FailureDetector;
 class FetchSessionCache;
 class ProducerIdAllocator;
+struct RecordWorkers;
 struct ServerMetrics;
 class LiveConfig;
 class SuspectedBrokers;
@@ -70,6 +71,7 @@ struct Services {
   replica::ReplicaSet& replicas;
   replica::ReplicationQuota& leader_quota;
   coordinator::GroupCoordinator& groups;
+  RecordWorkers& record_workers;
   ProducerIdAllocator& producer_ids;
   FetchSessionCache& fetch_sessions;
   const ServerMetrics& metrics;

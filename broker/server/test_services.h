@@ -6,7 +6,9 @@
 #include "broker/metadata/metadata_log.h"
 #include "broker/replica/replication_quota.h"
 #include "broker/server/live_config.h"
+#include "broker/server/record_workers.h"
 #include "broker/server/services.h"
+#include "lib/env/env.h"
 
 namespace dohle::server {
 
@@ -32,6 +34,7 @@ class TestServices {
 
   explicit TestServices(const Parts& parts)
       : leader_quota_(replica::ReplicationQuota::Side::kLeader, parts.node_id),
+        record_workers_(parts.env->blocking_pool, /*io_threads=*/0),
         services_{
             *parts.env,
             parts.node_id,
@@ -50,6 +53,7 @@ class TestServices {
             Unused<replica::ReplicaSet>(),
             leader_quota_,
             Or(parts.groups),
+            record_workers_,
             Unused<ProducerIdAllocator>(),
             Or(parts.fetch_sessions),
             Or(parts.metrics),
@@ -75,6 +79,7 @@ class TestServices {
   alignas(64) char unused_[64] = {};
   WaitingRequests waiting_;
   replica::ReplicationQuota leader_quota_;
+  RecordWorkers record_workers_;
   Services services_;
 };
 

@@ -107,14 +107,16 @@ Status BatchCleaner::Rebuild(const BatchHeader& header, std::string_view batch, 
   options.delete_horizon_ms = DeleteHorizonOf(header);
   if (set_horizon) options.delete_horizon_ms = round_.now_ms + round_.config.delete_retention_ms;
   kafka::RecordBatchBuilder builder(options);
-  auto reader = kafka::RecordReader::Open(view, kMaxDecompressedBytes);
-  if (!reader.ok()) return Corrupt(header, reader.status());
-  kafka::Record record;
-  while (reader->Next(&record)) {
-    if (Keeps(header, record))
-      builder.AppendAt(record.offset, record.timestamp_ms, record.key, record.value, record.headers);
+  {
+    // The reader frees its record and its window before Build() copies the output.
+    auto reader = kafka::RecordReader::Open(view, kMaxDecompressedBytes);
+    if (!reader.ok()) return Corrupt(header, reader.status());
+    kafka::Record record;
+    while (reader->Next(&record)) {
+      if (Keeps(header, record)) builder.AppendCopy(record);
+    }
+    if (!reader->status().ok()) return Corrupt(header, reader->status());
   }
-  if (!reader->status().ok()) return Corrupt(header, reader->status());
   // Else a producer's next batch would look out of order.
   builder.ExtendTo(header.last_offset());
   DOHLE_ASSIGN_OR_RETURN(const std::string rebuilt, builder.Build());

@@ -6,10 +6,10 @@
 #include <optional>
 
 #include "broker/storage/record_walk.h"
+#include "lib/kafka/compressor.h"
 #include "lib/kafka/endian.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/record_batch.h"
-#include "lib/kafka/record_batch_builder.h"
 
 namespace dohle::storage {
 namespace {
@@ -19,8 +19,6 @@ constexpr size_t kMaxRecordErrors = 100;
 constexpr size_t kShownRecordErrors = 3;
 constexpr int8_t kCurrentMagic = 2;
 constexpr int32_t kLeastLength = 14;  // of any format: LegacyRecord.RECORD_OVERHEAD_V0
-// Of one batch, when decompressed: a bound on the time that a small request can cost.
-constexpr size_t kMaxDecompressedBytes = size_t{256} << 20;
 
 using kafka::RecordBatchView;
 
@@ -30,13 +28,17 @@ struct Checks {
   bool batch_has_append_time;
   ValidationResult& result;
   const TopicPartition& partition;
+  size_t max_decompressed_bytes;
   int64_t max_timestamp = -1;
   bool wrong_timestamp = false;
 
-  void Refuse(int32_t index, bool timestamp, std::string message) {
+  // The message is formatted only if it is reported, because a batch can have millions of invalid records.
+  template <typename... Args>
+  [[gnu::noinline]] void Refuse(int32_t index, bool timestamp, fmt::format_string<Args...> format,
+                                Args&&... args) {
     wrong_timestamp = wrong_timestamp || timestamp;
     if (result.record_errors.size() < kMaxRecordErrors)
-      result.record_errors.push_back({index, std::move(message)});
+      result.record_errors.push_back({index, fmt::format(format, std::forward<Args>(args)...)});
     result.error = wrong_timestamp ? ValidationError::kInvalidTimestamp : ValidationError::kInvalidRecord;
   }
 
@@ -44,19 +46,17 @@ struct Checks {
     max_timestamp = std::max(max_timestamp, timestamp);
     if (config.cleanup_compact && !has_key) [[unlikely]] {
       ++result.records_without_key;
-      Refuse(index, false,
-             fmt::format("Compacted topic cannot accept message without key in topic partition {}",
-                         ToString(partition)));
+      Refuse(index, false, "Compacted topic cannot accept message without key in topic partition {}-{}",
+             partition.topic, partition.partition.value());
       return;
     }
     if (config.timestamp_type == TimestampType::kCreateTime && timestamp != kafka::kNoTimestamp) {
       const bool in_range = timestamp >= oldest && timestamp <= newest;
       if (!in_range) [[unlikely]]
         Refuse(index, true,
-               fmt::format(
-                   "Timestamp {} of message with offset {} is out of range. The timestamp should be within "
-                   "[{}, {}]",
-                   timestamp, index, oldest, newest));
+               "Timestamp {} of message with offset {} is out of range. The timestamp should be within "
+               "[{}, {}]",
+               int64_t{timestamp}, int32_t{index}, oldest, newest);
     } else if (batch_has_append_time) [[unlikely]] {
       Refuse(index, true,
              "Invalid timestamp type in message. Producer should not set timestamp type to LogAppendTime.");
@@ -156,10 +156,6 @@ bool CheckHeader(const RecordBatchView& batch, const LogConfig& config, int16_t 
   return result.ok();
 }
 
-kafka::Codec TargetCodec(CompressionPolicy policy, kafka::Codec source) {
-  return policy == CompressionPolicy::kProducer ? source : static_cast<kafka::Codec>(policy);
-}
-
 int LevelFor(const LogConfig& config, kafka::Codec codec) {
   switch (codec) {
     case kafka::Codec::kGzip:
@@ -175,14 +171,17 @@ int LevelFor(const LogConfig& config, kafka::Codec codec) {
 
 // Walks an uncompressed batch in place.
 bool WalkPlain(const RecordBatchView& batch, Checks& checks) {
-  const int64_t base = batch.base_timestamp();
+  // The sum is unsigned because a client's delta could overflow it.
+  const auto base = static_cast<uint64_t>(batch.base_timestamp());
   const bool append_time = checks.batch_has_append_time;
   const int64_t append_time_ms = batch.max_timestamp();
   const char* wrong_offset = nullptr;
   const char* wrong =
       WalkRecords(batch.payload(), batch.record_count(), [&](int32_t i, const WalkedRecord& record) {
         if (record.offset_delta != i) wrong_offset = "record offsets are not consecutive";
-        checks.See(i, append_time ? append_time_ms : base + record.timestamp_delta, record.has_key);
+        const auto create_time_ms =
+            static_cast<int64_t>(base + static_cast<uint64_t>(record.timestamp_delta));
+        checks.See(i, append_time ? append_time_ms : create_time_ms, record.has_key);
       });
   if (wrong == nullptr) wrong = wrong_offset;
   if (wrong == nullptr) return true;
@@ -190,48 +189,77 @@ bool WalkPlain(const RecordBatchView& batch, Checks& checks) {
   return false;
 }
 
-// Reads the records through their codec; with `rebuilt`, writes each into it.
-bool ReadAll(const RecordBatchView& batch, Checks& checks, kafka::RecordBatchBuilder* rebuilt) {
-  auto reader = kafka::RecordReader::Open(batch, kMaxDecompressedBytes);
-  kafka::Record record;
-  int32_t index = 0;
-  while (reader.ok() && reader->Next(&record)) {
-    checks.See(index, record.timestamp_ms, record.key.has_value());
-    if (rebuilt != nullptr) rebuilt->Append(record.timestamp_ms, record.key, record.value, record.headers);
-    ++index;
+// Checks the records of a compressed batch, and writes their decompressed bytes to `copy` unless it is null.
+bool WalkCompressed(const RecordBatchView& batch, Checks& checks, kafka::Compressor* copy) {
+  ValidationResult& result = checks.result;
+  auto reader = kafka::RecordReader::Open(batch, checks.max_decompressed_bytes);
+  if (!reader.ok()) {
+    FailInLog(result, ValidationError::kUnknownServerError, std::string(reader.status().message()));
+    return false;
   }
-  const absl::Status status = reader.ok() ? reader->status() : reader.status();
-  if (status.ok()) return true;
-  const bool unreadable = !reader.ok() || reader->decompression_failed();
-  FailInLog(checks.result,
-            unreadable ? ValidationError::kUnknownServerError : ValidationError::kInvalidRecord,
-            std::string(status.message()));
+  reader->CopyDecompressedBytesTo(copy);
+  kafka::RecordOutline record;
+  for (int32_t index = 0; reader->Skim(&record); ++index)
+    checks.See(index, record.timestamp_ms, record.has_key);
+  result.decompressed_bytes = reader->decompressed_bytes();
+  if (reader->status().ok()) return true;
+  if (absl::IsResourceExhausted(reader->status())) {
+    Fail(result, ValidationError::kMessageTooLarge,
+         fmt::format("The records of the batch exceed {} bytes after decompression. Send smaller batches.",
+                     checks.max_decompressed_bytes));
+    result.message_is_answered = true;
+    result.exceeded_decompression_limit = true;
+    return false;
+  }
+  FailInLog(
+      result,
+      reader->decompression_failed() ? ValidationError::kUnknownServerError : ValidationError::kInvalidRecord,
+      std::string(reader->status().message()));
   return false;
 }
 
-bool Rewrite(const RecordBatchView& batch, kafka::Codec target, const LogConfig& config, Checks& checks) {
-  kafka::BatchOptions options;
-  options.codec = target;
-  options.compression_level = LevelFor(config, target);
-  options.producer_id = batch.producer_id();
-  options.producer_epoch = batch.producer_epoch();
-  options.base_sequence = batch.base_sequence();
-  options.transactional = batch.is_transactional();
-  kafka::RecordBatchBuilder builder(options);
-  if (!ReadAll(batch, checks, &builder)) return false;
-  auto rebuilt = builder.Build();
-  ValidationResult& result = checks.result;
-  if (!rebuilt.ok()) {
-    Fail(result, ValidationError::kInvalidRecord, std::string(rebuilt.status().message()));
+// Returns a batch with the header of `original` and with `payload`, which is compressed with `codec`.
+std::string WithPayload(const RecordBatchView& original, kafka::Codec codec, std::string_view payload,
+                        int64_t max_timestamp_ms) {
+  constexpr size_t kLengthPosition = 8;
+  constexpr size_t kAttributesPosition = 21;
+  std::string batch(original.bytes().substr(0, kafka::kBatchHeaderSize));
+  batch += payload;
+  const int attributes = static_cast<int>(codec) | (original.attributes() & kafka::kTransactionalBit);
+  kafka::StoreBigEndian(batch.data() + kLengthPosition,
+                        static_cast<int32_t>(batch.size() - kafka::kBatchPrefixSize));
+  kafka::StoreBigEndian(batch.data() + kAttributesPosition, static_cast<int16_t>(attributes));
+  kafka::SetCreateTime(batch.data(), max_timestamp_ms);
+  return batch;
+}
+
+// Checks the records and compresses them with `target`. Their encoding does not depend on the codec, so their
+// bytes pass from one codec to the other unchanged.
+bool Recompress(const RecordBatchView& batch, kafka::Codec target, const LogConfig& config, Checks& checks) {
+  // CheckHeader() has verified that a batch, and therefore its header, fits into max.message.bytes.
+  const size_t max_payload_bytes = static_cast<size_t>(config.max_message_bytes) - kafka::kBatchHeaderSize;
+  kafka::Compressor compressor(target, LevelFor(config, target), max_payload_bytes);
+  if (batch.codec() == kafka::Codec::kNone) {
+    if (!WalkPlain(batch, checks)) return false;
+    compressor.Write(batch.payload());
+  } else if (!WalkCompressed(batch, checks, &compressor)) {
     return false;
   }
-  result.rewritten = *std::move(rebuilt);
+  ValidationResult& result = checks.result;
+  const absl::StatusOr<std::string> payload = compressor.Finish();
+  if (absl::IsOutOfRange(payload.status())) {
+    Fail(result, ValidationError::kMessageTooLarge,
+         fmt::format("The record batch exceeds {} bytes after compression with {}", config.max_message_bytes,
+                     kafka::Name(target)));
+    return false;
+  }
+  if (!payload.ok()) {
+    Fail(result, ValidationError::kInvalidRecord, std::string(payload.status().message()));
+    return false;
+  }
+  result.rewritten = WithPayload(batch, target, *payload, checks.max_timestamp);
   result.batch = {result.rewritten.data(), result.rewritten.size()};
-  if (result.rewritten.size() <= static_cast<size_t>(config.max_message_bytes)) return true;
-  Fail(result, ValidationError::kMessageTooLarge,
-       fmt::format("The record batch has {} bytes after compression with {}, more than {}",
-                   result.rewritten.size(), kafka::Name(target), config.max_message_bytes));
-  return false;
+  return true;
 }
 
 // In the words of Kafka's LogValidator and RecordError.
@@ -250,21 +278,26 @@ std::string RejectionSummary(const std::vector<RecordError>& errors, bool wrong_
 
 }  // namespace
 
+kafka::Codec TargetCodec(CompressionPolicy policy, kafka::Codec source) {
+  return policy == CompressionPolicy::kProducer ? source : static_cast<kafka::Codec>(policy);
+}
+
 ValidationResult ValidateProduced(std::span<char> records, const LogConfig& config, int16_t produce_version,
-                                  int64_t now_ms, const TopicPartition& partition) {
+                                  int64_t now_ms, const TopicPartition& partition,
+                                  size_t max_decompressed_bytes) {
   ValidationResult result;
   const std::optional<RecordBatchView> batch =
       TheOnlyBatch({records.data(), records.size()}, produce_version, result);
   if (!batch || !CheckHeader(*batch, config, produce_version, result)) return result;
   result.batch = records.first(batch->size());
   result.record_count = batch->record_count();
-  Checks checks{config, now_ms, batch->timestamp_type() == kafka::TimestampType::kLogAppendTime, result,
-                partition};
+  Checks checks{config, now_ms,    batch->timestamp_type() == kafka::TimestampType::kLogAppendTime,
+                result, partition, max_decompressed_bytes};
   const kafka::Codec source = *batch->codec();
   const kafka::Codec target = TargetCodec(config.compression, source);
-  const bool read = target != source                ? Rewrite(*batch, target, config, checks)
+  const bool read = target != source                ? Recompress(*batch, target, config, checks)
                     : source == kafka::Codec::kNone ? WalkPlain(*batch, checks)
-                                                    : ReadAll(*batch, checks, nullptr);
+                                                    : WalkCompressed(*batch, checks, nullptr);
   if (!read) return result;
   if (!result.record_errors.empty()) {
     result.message = RejectionSummary(result.record_errors, checks.wrong_timestamp);

@@ -13,8 +13,13 @@
 
 #include "broker/storage/log_config.h"
 #include "lib/base/ids.h"
+#include "lib/kafka/compression.h"
 
 namespace dohle::storage {
+
+// The records of a produced batch may decompress to at most this many bytes. The limit bounds the time for
+// one batch, and the memory of the cleaner, which holds one whole record.
+inline constexpr size_t kMaxProducedBatchBytes = size_t{256} << 20;
 
 // Kafka's errors of the same names.
 enum class ValidationError : uint8_t {
@@ -50,13 +55,21 @@ struct ValidationResult {
   std::span<char> batch;
   std::string rewritten;
   int32_t record_count = 0;
+  size_t decompressed_bytes = 0;
+  // If this is true, the error is kMessageTooLarge, and the records are unchanged.
+  bool exceeded_decompression_limit = false;
 
   bool ok() const { return error == ValidationError::kNone; }
 };
 
-// `records` may be changed in place (maximum timestamp, timestamp type, CRC). `partition` is for
-// messages.
+// Returns the codec in which a topic with `policy` stores a batch that was produced with `source`.
+kafka::Codec TargetCodec(CompressionPolicy policy, kafka::Codec source);
+
+// Validates `records`, and may change their maximum timestamp, timestamp type and CRC in place. `partition`
+// is used only in messages. Validation stops when it has decompressed more than `max_decompressed_bytes`.
+// Decompressed records are never held in memory, apart from the codec's window.
 ValidationResult ValidateProduced(std::span<char> records, const LogConfig& config, int16_t produce_version,
-                                  int64_t now_ms, const TopicPartition& partition);
+                                  int64_t now_ms, const TopicPartition& partition,
+                                  size_t max_decompressed_bytes = kMaxProducedBatchBytes);
 
 }  // namespace dohle::storage

@@ -149,7 +149,7 @@ TEST_F(BatchValidatorTest, CompressesToTheTopicsCodec) {
       int count = 0;
       while (reader.Next(&record)) {
         EXPECT_EQ(record.value, std::string(100, 'v'));
-        EXPECT_EQ(record.headers.size(), 1u);
+        EXPECT_EQ(record.headers.count, 1);
         ++count;
       }
       EXPECT_EQ(count, 50);

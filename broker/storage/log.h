@@ -24,6 +24,7 @@
 
 namespace dohle::storage {
 
+class DeferredRecordSearch;
 class LeaderEpochCache;
 class ProducerSnapshotFiles;
 class ProducerStates;
@@ -179,9 +180,11 @@ class Log {
   // kOutOfRange outside [log_start_offset, log_end_offset].
   StatusOr<ReadResult> Read(const ReadOptions& options);
 
-  // ListOffsets. Nothing: no such record.
-  StatusOr<std::optional<TimestampedOffset>> OffsetForTimestamp(int64_t timestamp_ms, Offset upper_bound);
-  StatusOr<std::optional<TimestampedOffset>> MaxTimestamp();
+  // These searches serve ListOffsets, and return nothing if there is no such record. If `deferred` is given,
+  // they leave expensive batches to the caller (see deferred_record_search.h).
+  StatusOr<std::optional<TimestampedOffset>> OffsetForTimestamp(int64_t timestamp_ms, Offset upper_bound,
+                                                                DeferredRecordSearch* deferred = nullptr);
+  StatusOr<std::optional<TimestampedOffset>> MaxTimestamp(DeferredRecordSearch* deferred = nullptr);
   LeaderEpoch EpochForOffset(Offset offset) const;
   LeaderEpoch latest_epoch() const;
   EpochEnd EndOffsetForEpoch(LeaderEpoch epoch) const;
@@ -272,7 +275,8 @@ class Log {
   Status CollectAborted(size_t segment, Offset from, Offset upper_bound,
                         std::vector<AbortedTransaction>& into);
   StatusOr<std::optional<TimestampedOffset>> SearchTimestamp(Segment& segment, int64_t timestamp_ms,
-                                                             Offset upper_bound);
+                                                             Offset upper_bound,
+                                                             DeferredRecordSearch* deferred);
   Status RemoveSegment(size_t segment);
   Status AddFilesToSync(size_t segment, FlushPlan& plan);
   Status ReloadProducers(Offset end_offset, int64_t now_ms);

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "broker/storage/batch_scanner.h"
+#include "broker/storage/deferred_record_search.h"
 #include "broker/storage/leader_epoch_cache.h"
 #include "broker/storage/log.h"
 #include "broker/storage/record_search.h"
@@ -109,7 +110,8 @@ Status Log::CollectAborted(size_t index, Offset from, Offset upper_bound,
 }
 
 StatusOr<std::optional<TimestampedOffset>> Log::SearchTimestamp(Segment& segment, int64_t timestamp_ms,
-                                                                Offset upper_bound) {
+                                                                Offset upper_bound,
+                                                                DeferredRecordSearch* deferred) {
   DOHLE_ASSIGN_OR_RETURN(uint64_t start, segment.TimestampSearchStart(timestamp_ms, log_start_offset_));
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, segment.FileToRead());
   if (start > 0) {
@@ -127,8 +129,11 @@ StatusOr<std::optional<TimestampedOffset>> Log::SearchTimestamp(Segment& segment
     if (header.max_timestamp < timestamp_ms || header.last_offset() < log_start_offset_) continue;
     std::string batch(static_cast<size_t>(header.size()), '\0');
     DOHLE_RETURN_IF_ERROR(file->ReadAt(scanner.position(), batch.data(), batch.size()).status());
+    const env::FileSlice location{file, scanner.position(), batch.size()};
     DOHLE_ASSIGN_OR_RETURN(const std::optional<TimestampOffset> found,
-                           FindRecordByTimestamp(batch, timestamp_ms, log_start_offset_));
+                           deferred != nullptr
+                               ? deferred->Find(batch, location, timestamp_ms, log_start_offset_)
+                               : FindRecordByTimestamp(batch, timestamp_ms, log_start_offset_));
     if (found.has_value()) {
       if (found->offset >= upper_bound) return std::nullopt;
       return TimestampedOffset{found->timestamp_ms, found->offset, header.leader_epoch};
@@ -136,19 +141,20 @@ StatusOr<std::optional<TimestampedOffset>> Log::SearchTimestamp(Segment& segment
   }
 }
 
-StatusOr<std::optional<TimestampedOffset>> Log::OffsetForTimestamp(int64_t timestamp_ms, Offset upper_bound) {
+StatusOr<std::optional<TimestampedOffset>> Log::OffsetForTimestamp(int64_t timestamp_ms, Offset upper_bound,
+                                                                   DeferredRecordSearch* deferred) {
   for (size_t i = 0; i < segments_->size(); ++i) {
     Segment& segment = segments_->at(i);
     if (segment.base_offset() >= upper_bound) break;
     DOHLE_ASSIGN_OR_RETURN(const TimestampOffset max, segment.MaxTimestamp());
     if (max.timestamp_ms < timestamp_ms) continue;
-    DOHLE_ASSIGN_OR_RETURN(const auto found, SearchTimestamp(segment, timestamp_ms, upper_bound));
+    DOHLE_ASSIGN_OR_RETURN(const auto found, SearchTimestamp(segment, timestamp_ms, upper_bound, deferred));
     if (found.has_value()) return found;
   }
   return std::nullopt;
 }
 
-StatusOr<std::optional<TimestampedOffset>> Log::MaxTimestamp() {
+StatusOr<std::optional<TimestampedOffset>> Log::MaxTimestamp(DeferredRecordSearch* deferred) {
   int64_t largest = -1;
   size_t holder = 0;
   for (size_t i = 0; i < segments_->size(); ++i) {
@@ -159,7 +165,7 @@ StatusOr<std::optional<TimestampedOffset>> Log::MaxTimestamp() {
     }
   }
   if (largest < 0) return std::nullopt;
-  return SearchTimestamp(segments_->at(holder), largest, log_end_offset_);
+  return SearchTimestamp(segments_->at(holder), largest, log_end_offset_, deferred);
 }
 
 }  // namespace dohle::storage

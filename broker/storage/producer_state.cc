@@ -112,12 +112,34 @@ ProducerStates::Verdict ProducerStates::Check(const BatchHeader& batch,
   return verdict;
 }
 
+ProducerEntry& ProducerStates::EntryFor(ProducerId producer_id) {
+  if (producers_.size() >= kMaxProducers + ongoing_.size() && !producers_.contains(producer_id))
+    EvictIdleProducers();
+  return producers_[producer_id];
+}
+
+void ProducerStates::EvictIdleProducers() {
+  // Offsets decide instead of timestamps, because clients choose the timestamps.
+  std::vector<std::pair<int64_t, int64_t>> last_offsets_and_ids;
+  last_offsets_and_ids.reserve(producers_.size());
+  for (const auto& [id, entry] : producers_) {
+    if (entry.in_transaction()) continue;
+    const ProducerBatch* last = entry.last_batch();
+    last_offsets_and_ids.emplace_back(last == nullptr ? -1 : last->last_offset.value(), id.value());
+  }
+  const size_t kept = std::min(last_offsets_and_ids.size(), kMaxProducers - kEvictedProducers);
+  const auto first_kept = last_offsets_and_ids.end() - static_cast<ptrdiff_t>(kept);
+  std::nth_element(last_offsets_and_ids.begin(), first_kept, last_offsets_and_ids.end());
+  for (auto it = last_offsets_and_ids.begin(); it != first_kept; ++it)
+    producers_.erase(ProducerId(it->second));
+}
+
 std::optional<CompletedTransaction> ProducerStates::Apply(const BatchHeader& batch,
                                                           const std::optional<EndTransactionMarker>& marker) {
   end_offset_ = batch.next_offset();
   if (!batch.has_producer()) return std::nullopt;
   if (!batch.control()) {
-    ProducerEntry& entry = producers_[batch.producer_id];
+    ProducerEntry& entry = EntryFor(batch.producer_id);
     SetEpoch(entry, batch.producer_epoch);
     AddBatch(entry,
              {batch.last_sequence(), batch.last_offset(), batch.last_offset_delta, batch.max_timestamp});
@@ -129,7 +151,7 @@ std::optional<CompletedTransaction> ProducerStates::Apply(const BatchHeader& bat
     return std::nullopt;
   }
   if (!marker) return std::nullopt;  // an emptied batch of a compacted log, or no transaction's
-  ProducerEntry& entry = producers_[batch.producer_id];
+  ProducerEntry& entry = EntryFor(batch.producer_id);
   const Offset first = entry.current_transaction_first_offset;
   SetEpoch(entry, batch.producer_epoch);
   entry.coordinator_epoch = marker->coordinator_epoch;

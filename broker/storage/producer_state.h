@@ -73,6 +73,12 @@ struct CompletedTransaction {
 
 class ProducerStates {
  public:
+  // Clients can invent producer ids, so the number of producers without an open transaction is limited. When
+  // a new producer exceeds the limit, the kEvictedProducers that have not written for the longest time are
+  // forgotten, as if they had expired.
+  static constexpr size_t kMaxProducers = 25'000;
+  static constexpr size_t kEvictedProducers = 5'000;
+
   struct Verdict {
     AppendRejection rejection = AppendRejection::kNone;
     std::string reason;
@@ -107,6 +113,9 @@ class ProducerStates {
     ProducerId producer_id;
     Offset last_offset{-1};  // -1: open
   };
+  // Returns the entry of `producer_id`, which is created if necessary.
+  ProducerEntry& EntryFor(ProducerId producer_id);
+  void EvictIdleProducers();
   AppendRejection CheckSequence(const ProducerEntry* entry, const BatchHeader& batch,
                                 std::string& reason) const;
   CompletedTransaction Complete(ProducerId producer_id, Offset first_offset, Offset last_offset,

@@ -11,8 +11,16 @@
 
 namespace dohle::storage {
 
-// The first record at or past `start_offset` whose timestamp is at least `timestamp_ms`.
+// Returns the first record at or past `start_offset` whose timestamp is at least `timestamp_ms`. Fails with
+// kResourceExhausted if it would decompress more than `max_decompressed_bytes`, and with kDataLoss if the
+// batch is malformed. It does not hold decompressed records in memory.
 StatusOr<std::optional<TimestampOffset>> FindRecordByTimestamp(std::string_view batch, int64_t timestamp_ms,
-                                                               Offset start_offset);
+                                                               Offset start_offset,
+                                                               size_t max_decompressed_bytes = INT32_MAX);
+
+// Returns the greatest timestamp of the records in [start_offset, end_offset), or -1 if there are none. It
+// fails like FindRecordByTimestamp().
+StatusOr<int64_t> FindMaxTimestamp(std::string_view batch, Offset start_offset, Offset end_offset,
+                                   size_t max_decompressed_bytes = INT32_MAX);
 
 }  // namespace dohle::storage

@@ -62,7 +62,7 @@ add_dependencies(kafka_encoding kafka_protocol)
 # What users link: the messages and everything around them.
 dohle_library(kafka
   SRCS compression.cc compression_streams.cc control_record.cc error_code.cc record.cc record_batch.cc record_batch_builder.cc
-    group_partition.cc
+    compressor.cc group_partition.cc
   DEPS kafka_messages PkgConfig::LZ4 PkgConfig::ZSTD ZLIB::ZLIB ${SNAPPY_LIBRARY})
 
 # Prints messages and finds them by name (message_registry.h). Only tests and tools need this library.
@@ -71,7 +71,7 @@ dohle_library(kafka_inspection PROFILE tool
   DEPS kafka)
 
 dohle_test(kafka_test
-  SRCS codec_test.cc compression_test.cc error_code_test.cc malformed_test.cc messages_test.cc record_batch_test.cc text_test.cc
+  SRCS codec_test.cc compression_test.cc compressor_test.cc error_code_test.cc malformed_test.cc messages_test.cc record_batch_test.cc text_test.cc
   DEPS kafka_inspection)
 
 dohle_fuzz(kafka_messages_fuzz SRCS messages_fuzz.cc DEPS kafka_inspection)

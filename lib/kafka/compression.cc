@@ -125,7 +125,8 @@ StatusOr<std::string> ReadAll(Decompressor& stream, Codec codec, size_t max_size
   std::string out;
   while (true) {
     const size_t used = out.size();
-    out.resize(used + std::max(kPiece, used));
+    // One byte beyond the limit is enough to detect that the data exceeds it.
+    out.resize(used + std::min(std::max(kPiece, used), max_size - used) + 1);
     DOHLE_ASSIGN_OR_RETURN(const size_t n, stream.Read(out.data() + used, out.size() - used));
     out.resize(used + n);
     if (out.size() > max_size) {

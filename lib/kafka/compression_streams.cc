@@ -10,6 +10,7 @@
 #include "lib/base/status.h"
 #include "lib/kafka/compression.h"
 #include "lib/kafka/compression_internal.h"
+#include "lib/kafka/compressor.h"
 #include "lib/kafka/endian.h"
 
 namespace dohle::kafka {
@@ -272,9 +273,16 @@ std::optional<std::string> RewriteDependentLz4(std::string_view frame, size_t ma
   if ((frame[kLz4Magic.size()] & kIndependentBlocks) != 0) return std::nullopt;
   Lz4 stream(frame, /*dependent_blocks=*/true);
   if (!stream.Open()) return std::nullopt;
-  const StatusOr<std::string> data = ReadAll(stream, Codec::kLz4, max_size);
-  if (!data.ok()) return std::nullopt;
-  StatusOr<std::string> rewritten = Compress(Codec::kLz4, *data);
+  Compressor compressor(Codec::kLz4, kDefaultCompressionLevel);
+  std::string piece(size_t{64} << 10, '\0');
+  for (size_t total = 0;;) {
+    const StatusOr<size_t> n = stream.Read(piece.data(), piece.size());
+    if (!n.ok() || *n > max_size - total) return std::nullopt;
+    if (*n == 0) break;
+    total += *n;
+    compressor.Write({piece.data(), *n});
+  }
+  StatusOr<std::string> rewritten = compressor.Finish();
   if (!rewritten.ok()) return std::nullopt;
   return *std::move(rewritten);
 }

@@ -1,8 +1,11 @@
 #include "lib/kafka/record.h"
 
 #include <algorithm>
+#include <cstring>
+#include <type_traits>
 
 #include "lib/base/status.h"
+#include "lib/kafka/compressor.h"
 #include "lib/kafka/reader.h"
 
 namespace dohle::kafka {
@@ -10,6 +13,7 @@ namespace {
 
 constexpr size_t kPiece = 16 * 1024;
 constexpr size_t kMaxVarintSize = 5;
+constexpr size_t kMaxVarlongSize = 10;
 constexpr size_t kMinHeaderSize = 2;
 
 std::optional<std::string_view> OptionalBytes(Reader& reader) {
@@ -19,6 +23,16 @@ std::optional<std::string_view> OptionalBytes(Reader& reader) {
 }
 
 }  // namespace
+
+std::vector<RecordHeader> EncodedHeaders::Decode() const {
+  std::vector<RecordHeader> headers;
+  Reader reader(bytes);
+  for (int32_t i = 0; i < count && reader.ok(); ++i) {
+    const std::string_view key = OptionalBytes(reader).value_or("");
+    headers.push_back({key, OptionalBytes(reader)});
+  }
+  return headers;
+}
 
 StatusOr<RecordReader> RecordReader::Open(const RecordBatchView& batch, size_t max_size) {
   const std::optional<Codec> codec = batch.codec();
@@ -43,16 +57,30 @@ bool RecordReader::Fail(std::string_view what) {
   return false;
 }
 
+bool RecordReader::MakeRoom(size_t size) {
+  const size_t kept = available_.size();
+  if (kept != 0 && available_.data() != buffer_.get()) std::memmove(buffer_.get(), available_.data(), kept);
+  // The buffer grows with the data that really arrives, and not with the length that a record announces.
+  if (capacity_ < kept + kPiece) {
+    const size_t capacity = std::min(2 * kept, size) + 2 * kPiece;
+    char* const grown = static_cast<char*>(std::realloc(buffer_.get(), capacity));
+    if (grown == nullptr) {
+      status_ = MakeStatus(StatusCode::kResourceExhausted, "Cannot allocate {} bytes for a record", capacity);
+      return false;
+    }
+    static_cast<void>(buffer_.release());  // realloc has taken over the old buffer.
+    buffer_.reset(grown);
+    capacity_ = capacity;
+  }
+  available_ = {buffer_.get(), kept};
+  return true;
+}
+
 bool RecordReader::Fill(size_t size) {
   while (available_.size() < size) {
-    if (stream_ == nullptr) return false;
-    // What is left moves to the front; the buffer grows only as the data really come, whatever a length
-    // claims.
+    if (stream_ == nullptr || !MakeRoom(size)) return false;
     const size_t kept = available_.size();
-    if (kept != 0) std::memmove(buffer_.data(), available_.data(), kept);
-    buffer_.resize(std::max(buffer_.size(), kept + std::max(kPiece, kept)));
-    available_ = {buffer_.data(), kept};
-    const StatusOr<size_t> n = stream_->Read(buffer_.data() + kept, buffer_.size() - kept);
+    const StatusOr<size_t> n = stream_->Read(buffer_.get() + kept, capacity_ - kept);
     if (!n.ok()) {
       decompression_failed_ = true;
       status_ = n.status();
@@ -65,12 +93,18 @@ bool RecordReader::Fill(size_t size) {
                            max_size_);
       return false;
     }
-    available_ = {buffer_.data(), kept + *n};
+    available_ = {buffer_.get(), kept + *n};
+    if (copy_to_ != nullptr) copy_to_->Write(available_.substr(kept));
   }
   return true;
 }
 
-bool RecordReader::ReadLength(size_t* length) {
+bool RecordReader::BeginRecord(size_t* length) {
+  if (!status_.ok()) return false;
+  if (index_ == batch_.record_count()) {
+    if (Fill(1)) Fail("bytes behind the last record");
+    return false;
+  }
   Fill(kMaxVarintSize);
   if (!status_.ok()) return false;
   Reader reader(available_);
@@ -82,21 +116,23 @@ bool RecordReader::ReadLength(size_t* length) {
 }
 
 bool RecordReader::Next(Record* record) {
-  if (!status_.ok()) return false;
-  if (index_ == batch_.record_count()) {
-    if (Fill(1)) Fail("bytes behind the last record");
-    return false;
-  }
   size_t length = 0;
-  if (!ReadLength(&length)) return false;
-  if (!Fill(length)) return Fail("is cut off");
-  if (!Parse(available_.substr(0, length), record)) return false;
-  available_.remove_prefix(length);
-  ++index_;
+  return BeginRecord(&length) && Parse(length, record);
+}
+
+bool RecordReader::Skim(RecordOutline* outline) {
+  size_t length = 0;
+  if (!BeginRecord(&length)) return false;
+  if (stream_ != nullptr && length > kPiece) return SkimLargeRecord(length, outline);
+  Record record;
+  if (!Parse(length, &record)) return false;
+  *outline = {record.offset, record.timestamp_ms, record.key.has_value()};
   return true;
 }
 
-bool RecordReader::Parse(std::string_view body, Record* record) {
+bool RecordReader::Parse(size_t length, Record* record) {
+  if (!Fill(length)) return Fail("is cut off");
+  const std::string_view body = available_.substr(0, length);
   Reader reader(body);
   reader.Int8();  // attributes, of which none is defined
   const int64_t timestamp_delta = reader.Varlong();
@@ -107,23 +143,83 @@ bool RecordReader::Parse(std::string_view body, Record* record) {
   if (!reader.ok()) return Fail("fields exceed its length");
   if (headers < 0 || static_cast<size_t>(headers) > reader.remaining() / kMinHeaderSize)
     return Fail("header count");
-  record->headers.clear();
-  record->headers.reserve(static_cast<size_t>(headers));
-  for (int32_t i = 0; i < headers; ++i) {
-    const std::optional<std::string_view> key = OptionalBytes(reader);
-    if (!key.has_value()) return Fail("header without key");
-    record->headers.push_back({*key, OptionalBytes(reader)});
+  record->headers = {headers, body.substr(reader.position())};
+  for (int32_t i = 0; i < headers && reader.ok(); ++i) {
+    if (!OptionalBytes(reader).has_value()) return Fail("header without key");
+    OptionalBytes(reader);
   }
   if (!reader.ok() || !reader.empty()) return Fail("fields don't fill its length");
+  available_.remove_prefix(length);
+  return EndRecord(offset_delta, timestamp_delta, &record->offset, &record->timestamp_ms);
+}
+
+bool RecordReader::EndRecord(int32_t offset_delta, int64_t timestamp_delta, Offset* offset,
+                             int64_t* timestamp_ms) {
   if (offset_delta <= last_delta_ || offset_delta > batch_.last_offset_delta()) return Fail("offset");
   last_delta_ = offset_delta;
-  record->offset = batch_.base_offset() + offset_delta;
-  // Unsigned, so that a foreign delta can't overflow.
-  record->timestamp_ms = batch_.timestamp_type() == TimestampType::kLogAppendTime
-                             ? batch_.max_timestamp()
-                             : static_cast<int64_t>(static_cast<uint64_t>(batch_.base_timestamp()) +
-                                                    static_cast<uint64_t>(timestamp_delta));
+  *offset = batch_.base_offset() + offset_delta;
+  // The sum is unsigned because a client's delta could overflow it.
+  *timestamp_ms = batch_.timestamp_type() == TimestampType::kLogAppendTime
+                      ? batch_.max_timestamp()
+                      : static_cast<int64_t>(static_cast<uint64_t>(batch_.base_timestamp()) +
+                                             static_cast<uint64_t>(timestamp_delta));
+  ++index_;
   return true;
+}
+
+template <typename Number>
+bool RecordReader::ReadNumber(size_t& left, Number* number) {
+  const size_t size = std::min(left, kMaxVarlongSize);
+  if (available_.size() < size && !Fill(size)) return Fail("is cut off");
+  Reader reader(available_.substr(0, size));
+  if constexpr (std::is_same_v<Number, int64_t>) {
+    *number = reader.Varlong();
+  } else {
+    *number = reader.Varint();
+  }
+  if (!reader.ok()) return Fail("fields exceed its length");
+  available_.remove_prefix(reader.position());
+  left -= reader.position();
+  return true;
+}
+
+bool RecordReader::Discard(size_t& left, size_t bytes) {
+  if (bytes > left) return Fail("fields exceed its length");
+  left -= bytes;
+  while (bytes > available_.size()) {
+    bytes -= available_.size();
+    available_ = {};
+    if (!Fill(1)) return Fail("is cut off");
+  }
+  available_.remove_prefix(bytes);
+  return true;
+}
+
+bool RecordReader::DiscardField(size_t& left, bool* present) {
+  int32_t length = 0;
+  if (!ReadNumber(left, &length)) return false;
+  *present = length >= 0;
+  return length <= 0 || Discard(left, static_cast<size_t>(length));
+}
+
+bool RecordReader::SkimLargeRecord(size_t left, RecordOutline* outline) {
+  constexpr size_t kAttributesBytes = 1;
+  int64_t timestamp_delta = 0;
+  int32_t offset_delta = 0;
+  int32_t headers = 0;
+  bool present = false;
+  const bool read = Discard(left, kAttributesBytes) && ReadNumber(left, &timestamp_delta) &&
+                    ReadNumber(left, &offset_delta) && DiscardField(left, &outline->has_key) &&
+                    DiscardField(left, &present) && ReadNumber(left, &headers);
+  if (!read) return false;
+  if (headers < 0 || static_cast<size_t>(headers) > left / kMinHeaderSize) return Fail("header count");
+  for (int32_t i = 0; i < headers; ++i) {
+    if (!DiscardField(left, &present)) return false;
+    if (!present) return Fail("header without key");
+    if (!DiscardField(left, &present)) return false;
+  }
+  if (left != 0) return Fail("fields don't fill its length");
+  return EndRecord(offset_delta, timestamp_delta, &outline->offset, &outline->timestamp_ms);
 }
 
 }  // namespace dohle::kafka

@@ -10,10 +10,11 @@
 namespace dohle::kafka {
 namespace {
 
-// Appends to a std::string, which the builder grows over many records.
+// Appends to a string. With a compressor, it passes the bytes on before the string becomes large.
 class Appender : public Sink<Appender> {
  public:
-  explicit Appender(std::string* out) : out_(out) {}
+  explicit Appender(std::string* out, Compressor* compressor = nullptr)
+      : out_(out), compressor_(compressor) {}
 
   using Sink::Raw;
   template <typename T>
@@ -26,10 +27,21 @@ class Appender : public Sink<Appender> {
     for (; value >= 0x80; value >>= 7) *out_ += static_cast<char>(value | 0x80);
     *out_ += static_cast<char>(value);
   }
-  void Raw(const char* data, size_t size) { out_->append(data, size); }
+  void Raw(const char* data, size_t size) {
+    if (compressor_ == nullptr || out_->size() + size < kMaxBufferedBytes) {
+      out_->append(data, size);
+      return;
+    }
+    compressor_->Write(*out_);
+    out_->clear();
+    compressor_->Write({data, size});
+  }
 
  private:
+  static constexpr size_t kMaxBufferedBytes = 64 * 1024;
+
   std::string* out_;
+  Compressor* compressor_;
 };
 
 template <typename S>
@@ -39,18 +51,29 @@ void WriteBytes(S& sink, std::optional<std::string_view> bytes) {
 }
 
 template <typename S>
-void WriteBody(S& sink, int64_t timestamp_delta, int32_t offset_delta, std::optional<std::string_view> key,
-               std::optional<std::string_view> value, std::span<const RecordHeader> headers) {
-  sink.Int8(0);
-  sink.Varlong(timestamp_delta);
-  sink.Varint(offset_delta);
-  WriteBytes(sink, key);
-  WriteBytes(sink, value);
+void WriteHeaders(S& sink, std::span<const RecordHeader> headers) {
   sink.Varint(static_cast<int32_t>(headers.size()));
   for (const RecordHeader& header : headers) {
     WriteBytes(sink, header.key);
     WriteBytes(sink, header.value);
   }
+}
+
+template <typename S>
+void WriteHeaders(S& sink, const EncodedHeaders& headers) {
+  sink.Varint(headers.count);
+  sink.Raw(headers.bytes);
+}
+
+template <typename S, typename Headers>
+void WriteBody(S& sink, int64_t timestamp_delta, int32_t offset_delta, std::optional<std::string_view> key,
+               std::optional<std::string_view> value, const Headers& headers) {
+  sink.Int8(0);
+  sink.Varlong(timestamp_delta);
+  sink.Varint(offset_delta);
+  WriteBytes(sink, key);
+  WriteBytes(sink, value);
+  WriteHeaders(sink, headers);
 }
 
 }  // namespace
@@ -64,6 +87,17 @@ void RecordBatchBuilder::Append(int64_t timestamp_ms, std::optional<std::string_
 void RecordBatchBuilder::AppendAt(Offset offset, int64_t timestamp_ms, std::optional<std::string_view> key,
                                   std::optional<std::string_view> value,
                                   std::span<const RecordHeader> headers) {
+  AppendRecord(offset, timestamp_ms, key, value, headers);
+}
+
+void RecordBatchBuilder::AppendCopy(const Record& record) {
+  AppendRecord(record.offset, record.timestamp_ms, record.key, record.value, record.headers);
+}
+
+template <typename Headers>
+void RecordBatchBuilder::AppendRecord(Offset offset, int64_t timestamp_ms,
+                                      std::optional<std::string_view> key,
+                                      std::optional<std::string_view> value, const Headers& headers) {
   const int64_t delta = offset - options_.base_offset;
   DOHLE_CHECK(delta > last_delta_ && delta <= std::numeric_limits<int32_t>::max());
   if (count_ == 0) {
@@ -71,11 +105,16 @@ void RecordBatchBuilder::AppendAt(Offset offset, int64_t timestamp_ms, std::opti
     max_timestamp_ms_ = timestamp_ms;
   }
   max_timestamp_ms_ = std::max(max_timestamp_ms_, timestamp_ms);
-  const int64_t timestamp_delta = timestamp_ms - base_timestamp_ms_;
+  // The difference is unsigned because a client's timestamps could overflow it.
+  const auto timestamp_delta =
+      static_cast<int64_t>(static_cast<uint64_t>(timestamp_ms) - static_cast<uint64_t>(base_timestamp_ms_));
   SizeCounter size;
   WriteBody(size, timestamp_delta, static_cast<int32_t>(delta), key, value, headers);
-  Appender out(&records_);
-  out.Varint(static_cast<int32_t>(size.size()));
+  Appender out(&records_, options_.codec == Codec::kNone ? nullptr : &compressor_);
+  const auto length = static_cast<int32_t>(size.size());
+  size.Varint(length);
+  records_bytes_ += size.size();
+  out.Varint(length);
   WriteBody(out, timestamp_delta, static_cast<int32_t>(delta), key, value, headers);
   last_delta_ = delta;
   ++count_;
@@ -90,7 +129,8 @@ void RecordBatchBuilder::ExtendTo(Offset last_offset) {
 StatusOr<std::string> RecordBatchBuilder::Build() {
   std::string payload = std::move(records_);
   if (options_.codec != Codec::kNone) {
-    DOHLE_ASSIGN_OR_RETURN(payload, Compress(options_.codec, payload, options_.compression_level));
+    compressor_.Write(payload);
+    DOHLE_ASSIGN_OR_RETURN(payload, compressor_.Finish());
   }
   int attributes = static_cast<int>(options_.codec);
   if (options_.log_append_time_ms.has_value()) attributes |= kLogAppendTimeBit;

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "lib/base/ids.h"
 #include "lib/kafka/compression.h"
+#include "lib/kafka/compressor.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/record_batch.h"
 
@@ -31,9 +32,12 @@ struct BatchOptions {
   std::optional<int64_t> delete_horizon_ms;
 };
 
+// The records are compressed while they are added, so a builder never holds a large batch in uncompressed
+// form.
 class RecordBatchBuilder {
  public:
-  explicit RecordBatchBuilder(const BatchOptions& options) : options_(options) {}
+  explicit RecordBatchBuilder(const BatchOptions& options)
+      : options_(options), compressor_(options.codec, options.compression_level) {}
 
   // At the next offset.
   void Append(int64_t timestamp_ms, std::optional<std::string_view> key,
@@ -41,6 +45,8 @@ class RecordBatchBuilder {
   // At `offset`, which is beyond that of the last record and less than 2^31 beyond the base offset.
   void AppendAt(Offset offset, int64_t timestamp_ms, std::optional<std::string_view> key,
                 std::optional<std::string_view> value, std::span<const RecordHeader> headers = {});
+  // Appends a record that was read from another batch. Its offset must satisfy the conditions of AppendAt().
+  void AppendCopy(const Record& record);
   // The batch covers the offsets up to this one, though its last records be gone: as compaction leaves it.
   void ExtendTo(Offset last_offset);
 
@@ -48,14 +54,20 @@ class RecordBatchBuilder {
   bool empty() const { return count_ == 0; }
   Offset next_offset() const { return options_.base_offset + (last_delta_ + 1); }
   // Of the batch as it would be without compression.
-  size_t size() const { return kBatchHeaderSize + records_.size(); }
+  size_t size() const { return kBatchHeaderSize + records_bytes_; }
 
   // The whole batch. Fails only if the codec does. The builder is spent.
   absl::StatusOr<std::string> Build();
 
  private:
+  template <typename Headers>
+  void AppendRecord(Offset offset, int64_t timestamp_ms, std::optional<std::string_view> key,
+                    std::optional<std::string_view> value, const Headers& headers);
+
   BatchOptions options_;
-  std::string records_;
+  Compressor compressor_;  // An uncompressed batch does not use it.
+  std::string records_;    // These bytes have not been passed to the compressor.
+  size_t records_bytes_ = 0;
   int32_t count_ = 0;
   int64_t last_delta_ = -1;
   int64_t base_timestamp_ms_ = kNoTimestamp;

@@ -27,6 +27,12 @@ void ReadBatch(const RecordBatchView& batch) {
   }
   DOHLE_CHECK(count <= batch.record_count());
   DOHLE_CHECK(!reader->status().ok() || count == batch.record_count());
+
+  auto skimmer = RecordReader::Open(batch, kMax);
+  int32_t skimmed = 0;
+  for (RecordOutline outline; skimmer->Skim(&outline);) ++skimmed;
+  DOHLE_CHECK(!reader->status().ok() || (skimmer->status().ok() && skimmed == count));
+  DOHLE_CHECK(reader->status().ok() || !skimmer->status().ok());
 }
 
 void ReadBatches(std::string_view bytes) {

@@ -80,7 +80,8 @@ TEST(RecordBatchTest, RecordsRoundTripInEveryCodec) {
     EXPECT_EQ(record, (Record{Offset(5), 1000, "key", "value", {}}));
     ASSERT_TRUE(reader->Next(&record));
     const std::string value(3000, 'x');
-    EXPECT_EQ(record, (Record{Offset(6), 990, std::nullopt, value, {{"h1", "v1"}, {"h2", std::nullopt}}}));
+    EXPECT_EQ(record, (Record{Offset(6), 990, std::nullopt, value, record.headers}));
+    EXPECT_EQ(record.headers.Decode(), (std::vector<RecordHeader>{{"h1", "v1"}, {"h2", std::nullopt}}));
     ASSERT_TRUE(reader->Next(&record));
     EXPECT_EQ(record, (Record{Offset(7), 1020, "", std::nullopt, {}}));
     EXPECT_FALSE(reader->Next(&record));

@@ -1,5 +1,6 @@
 #include "broker/server/handlers/alter_replica_log_dirs.h"
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
@@ -10,8 +11,10 @@
 #include "broker/server/error_mapping.h"
 #include "broker/server/live_config.h"
 #include "broker/server/request_context.h"
+#include "broker/server/request_entries.h"
 #include "broker/server/services.h"
 #include "broker/storage/partition_directory.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/messages/alter_replica_log_dirs_request.h"
 #include "lib/kafka/messages/alter_replica_log_dirs_response.h"
 
@@ -58,19 +61,54 @@ env::Task<ErrorCode> Move(const Services& services, TopicPartition name, Destina
   co_return not_yet ? ErrorCode::kReplicaNotAvailable : ErrorCode::kKafkaStorageError;
 }
 
+size_t CountDirectoryEntries(const AlterReplicaLogDirsRequest& request) {
+  using Topic = AlterReplicaLogDirsRequest::AlterReplicaLogDirTopic;
+  size_t entries = 0;
+  for (const auto& directory : request.dirs)
+    entries += std::max<size_t>(1, CountPartitionEntries(directory.topics, &Topic::name, &Topic::partitions));
+  return entries;
+}
+
+// Returns the index of the last directory that names each partition. As in Apache Kafka, only that directory
+// counts, so one request cannot move a replica back and forth.
+env::Task<PartitionNameMap<size_t>> LastDirectories(const AlterReplicaLogDirsRequest& request) {
+  PartitionNameMap<size_t> last;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (size_t i = 0; i < request.dirs.size(); ++i) {
+    for (const auto& topic : request.dirs[i].topics) {
+      for (const int32_t index : topic.partitions) {
+        if (slice.IsOver()) co_await slice.Pause();
+        last[PartitionName(topic.name.view(), index)] = i;
+      }
+    }
+  }
+  co_return last;
+}
+
 }  // namespace
 
 env::Task<Response> AlterReplicaLogDirsHandler::Handle(RequestContext& context,
                                                        const AlterReplicaLogDirsRequest& request) {
+  Response response;
+  if (!AdmitEntries(context, CountDirectoryEntries(request))) co_return response;
+  PartitionNameMap<size_t> unanswered = co_await LastDirectories(request);
   std::map<std::string, Response::AlterReplicaLogDirTopicResult> results;
-  for (const auto& directory : request.dirs) {
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (size_t i = 0; i < request.dirs.size(); ++i) {
+    if (slice.IsOver()) co_await slice.Pause();
+    const auto& directory = request.dirs[i];
     std::string path(directory.path.view());
     const Destination destination = co_await FindDestination(context.services, std::move(path));
     for (const auto& topic : directory.topics) {
+      if (slice.IsOver()) co_await slice.Pause();
       std::string name(topic.name.view());
       Response::AlterReplicaLogDirTopicResult& result = results[name];
       result.topic_name = topic.name;
       for (const int32_t index : topic.partitions) {
+        if (slice.IsOver()) co_await slice.Pause();
+        const auto entry = unanswered.find(PartitionName(topic.name.view(), index));
+        if (entry == unanswered.end() || entry->second != i) continue;
+        unanswered.erase(entry);
         const TopicPartition partition{name, PartitionIndex(index)};
         const ErrorCode error = co_await Move(context.services, partition, destination);
         Response::AlterReplicaLogDirPartitionResult& moved = result.partitions.emplace_back();
@@ -79,7 +117,6 @@ env::Task<Response> AlterReplicaLogDirsHandler::Handle(RequestContext& context,
       }
     }
   }
-  Response response;
   for (auto& [name, result] : results) response.results.push_back(std::move(result));
   co_return response;
 }

@@ -7,9 +7,10 @@
 #include "broker/server/error_mapping.h"
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/request_context.h"
+#include "broker/server/request_entries.h"
 #include "broker/server/services.h"
 #include "lib/env/env.h"
-#include "lib/env/for_each_bounded.h"
+#include "lib/env/for_each_in_slices.h"
 #include "lib/kafka/messages/delete_records_request.h"
 #include "lib/kafka/messages/delete_records_response.h"
 
@@ -69,6 +70,9 @@ env::Task<DeleteRecordsResponse> DeleteRecordsHandler::Handle(RequestContext& co
     Answer* answer;
   };
   DeleteRecordsResponse response;
+  using Topic = DeleteRecordsRequest::DeleteRecordsTopic;
+  if (!AdmitEntries(context, CountPartitionEntries(request.topics, &Topic::name, &Topic::partitions)))
+    co_return response;
   std::vector<Place> places;
   response.topics.reserve(request.topics.size());
   for (const auto& topic : request.topics) {
@@ -79,7 +83,7 @@ env::Task<DeleteRecordsResponse> DeleteRecordsHandler::Handle(RequestContext& co
       places.push_back({topic.name.view(), &topic.partitions[i], &answered.partitions[i]});
   }
   const absl::Duration timeout = absl::Milliseconds(request.timeout_ms);
-  co_await env::ForEachBounded(places.size(), kMostAtOnce, [&](size_t i) {
+  co_await env::ForEachInSlices(places.size(), kMostAtOnce, [&](size_t i) {
     return AnswerOne(context, places[i].topic, *places[i].asked, timeout, places[i].answer);
   });
   co_return response;

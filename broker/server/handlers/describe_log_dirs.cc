@@ -1,7 +1,6 @@
 #include "broker/server/handlers/describe_log_dirs.h"
 
 #include <map>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,7 +10,9 @@
 #include "broker/server/error_mapping.h"
 #include "broker/server/live_config.h"
 #include "broker/server/request_context.h"
+#include "broker/server/request_entries.h"
 #include "broker/server/services.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/messages/describe_log_dirs_request.h"
 #include "lib/kafka/messages/describe_log_dirs_response.h"
 
@@ -21,15 +22,16 @@ namespace {
 using kafka::DescribeLogDirsRequest;
 using Response = kafka::DescribeLogDirsResponse;
 
-using WantedPartitions = std::set<std::pair<std::string, int32_t>>;
-
-WantedPartitions Wanted(const DescribeLogDirsRequest& request) {
-  WantedPartitions wanted;
+env::Task<PartitionNameMap<bool>> RequestedPartitions(const DescribeLogDirsRequest& request) {
+  PartitionNameMap<bool> requested;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const auto& topic : *request.topics) {
-    for (const int32_t partition : topic.partitions)
-      wanted.emplace(std::string(topic.topic.view()), partition);
+    for (const int32_t partition : topic.partitions) {
+      if (slice.IsOver()) co_await slice.Pause();
+      requested[PartitionName(topic.topic.view(), partition)] = true;
+    }
   }
-  return wanted;
+  co_return requested;
 }
 
 }  // namespace
@@ -37,9 +39,15 @@ WantedPartitions Wanted(const DescribeLogDirsRequest& request) {
 env::Task<Response> DescribeLogDirsHandler::Handle(RequestContext& context,
                                                    const DescribeLogDirsRequest& request) {
   Response response;
-  context.AllowNext();
   const bool all = !request.topics;
-  const WantedPartitions wanted = all ? WantedPartitions() : Wanted(request);
+  PartitionNameMap<bool> wanted;
+  if (!all) {
+    using Topic = DescribeLogDirsRequest::DescribableLogDirTopic;
+    if (!AdmitEntries(context, CountPartitionEntries(*request.topics, &Topic::topic, &Topic::partitions)))
+      co_return response;
+    wanted = co_await RequestedPartitions(request);
+  }
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const replica::DirectorySummary& directory :
        co_await context.services.replicas.DescribeDirectories()) {
     Response::DescribeLogDirsResult result;
@@ -55,7 +63,7 @@ env::Task<Response> DescribeLogDirsHandler::Handle(RequestContext& context,
     std::map<std::string, Response::DescribeLogDirsTopic> topics;
     const auto add = [&](const TopicPartition& partition, uint64_t size_bytes, int64_t lag, bool future) {
       const int32_t index = partition.partition.value();
-      if (!all && !wanted.contains({partition.topic, index})) return;
+      if (!all && !wanted.contains(PartitionName(partition.topic, index))) return;
       Response::DescribeLogDirsTopic& topic = topics[partition.topic];
       topic.name = kafka::Text::Copy(partition.topic);
       Response::DescribeLogDirsPartition& described = topic.partitions.emplace_back();
@@ -65,8 +73,10 @@ env::Task<Response> DescribeLogDirsHandler::Handle(RequestContext& context,
       described.is_future_key = future;
     };
     // A current replica lacks nothing between its high watermark and what it must reach.
-    for (const replica::PartitionSummary& partition : directory.partitions)
+    for (const replica::PartitionSummary& partition : directory.partitions) {
+      if (slice.IsOver()) co_await slice.Pause();
       add(partition.partition, partition.size_bytes, 0, false);
+    }
     for (const auto& [partition, future] : directory.futures)
       add(partition, future.size_bytes, future.offset_lag, true);
     for (auto& [name, topic] : topics) result.topics.push_back(std::move(topic));

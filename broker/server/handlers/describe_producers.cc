@@ -7,8 +7,10 @@
 #include "broker/server/error_mapping.h"
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/request_context.h"
+#include "broker/server/request_entries.h"
 #include "broker/server/services.h"
 #include "broker/storage/producer_state.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/messages/describe_producers_request.h"
 #include "lib/kafka/messages/describe_producers_response.h"
 
@@ -16,6 +18,9 @@ namespace dohle::server {
 namespace {
 
 using ProducersResponse = kafka::DescribeProducersResponse;
+
+// The message for an invalid topic name repeats the name, so only the first partitions of a request get one.
+constexpr size_t kMaxErrorMessages = 1000;
 
 ProducersResponse::ProducerState ToAnswer(const storage::ProducerDescription& producer) {
   ProducersResponse::ProducerState state;
@@ -29,12 +34,12 @@ ProducersResponse::ProducerState ToAnswer(const storage::ProducerDescription& pr
 }
 
 env::Task<ProducersResponse::PartitionResponse> AnswerOne(RequestContext& context, std::string_view topic,
-                                                          PartitionIndex index) {
+                                                          PartitionIndex index, bool with_message) {
   ProducersResponse::PartitionResponse answer;
   answer.partition_index = index.value();
   if (const auto problem = metadata::TopicNameProblem(topic)) {
     answer.error_code = Code(kafka::ErrorCode::kInvalidTopicException);
-    answer.error_message = kafka::Text::Copy(*problem);
+    if (with_message) answer.error_message = kafka::Text::Copy(*problem);
     co_return answer;
   }
   const auto partition = context.services.partitions.Find(topic, index);
@@ -57,11 +62,21 @@ env::Task<ProducersResponse::PartitionResponse> AnswerOne(RequestContext& contex
 env::Task<ProducersResponse> DescribeProducersHandler::Handle(
     RequestContext& context, const kafka::DescribeProducersRequest& request) {
   ProducersResponse response;
+  using Topic = kafka::DescribeProducersRequest::TopicRequest;
+  if (!AdmitEntries(context, CountPartitionEntries(request.topics, &Topic::name, &Topic::partition_indexes)))
+    co_return response;
+  PartitionNameMap<bool> described;
+  env::TimeSlice slice;
   for (const auto& topic : request.topics) {
     ProducersResponse::TopicResponse answered;
     answered.name = topic.name;
     for (const int32_t index : topic.partition_indexes) {
-      answered.partitions.push_back(co_await AnswerOne(context, topic.name.view(), PartitionIndex(index)));
+      if (slice.IsOver()) co_await slice.Pause();
+      // A partition can have thousands of producers, so repeating it must not repeat its description.
+      if (!described.emplace(PartitionName(topic.name.view(), index), true).second) continue;
+      const bool with_message = described.size() <= kMaxErrorMessages;
+      answered.partitions.push_back(
+          co_await AnswerOne(context, topic.name.view(), PartitionIndex(index), with_message));
     }
     response.topics.push_back(std::move(answered));
   }

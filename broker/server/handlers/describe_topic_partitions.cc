@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <set>
-#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -12,7 +12,9 @@
 #include "broker/server/error_mapping.h"
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/request_context.h"
+#include "broker/server/request_entries.h"
 #include "broker/server/services.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/messages/describe_topic_partitions_request.h"
 #include "lib/kafka/messages/describe_topic_partitions_response.h"
 
@@ -48,19 +50,26 @@ Response::DescribeTopicPartitionsResponsePartition Describe(
   return partition;
 }
 
-// The topics to describe, in order. KIP-966: sorted by name, from the cursor on.
-std::vector<std::string> Wanted(const MetadataImage& image, const DescribeTopicPartitionsRequest& request) {
-  std::set<std::string> names;
+// Returns the names of the topics to describe, from the cursor on (KIP-966). They borrow from the arguments.
+env::Task<std::set<std::string_view>> TopicsToDescribe(const MetadataImage& image,
+                                                       const DescribeTopicPartitionsRequest& request) {
+  const std::string_view from = request.cursor ? request.cursor->topic_name.view() : std::string_view();
+  std::set<std::string_view> names;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   if (request.topics.empty()) {
-    for (const auto& [id, topic] : image.topics.by_id) names.insert(topic.name);
-  } else {
-    for (const auto& topic : request.topics) names.insert(std::string(topic.name.view()));
+    for (const auto& [id, topic] : image.topics.by_id) {
+      if (slice.IsOver()) co_await slice.Pause();
+      if (topic.name >= from) names.insert(topic.name);
+    }
   }
-  const std::string from = request.cursor ? std::string(request.cursor->topic_name.view()) : std::string();
-  return {names.lower_bound(from), names.end()};
+  for (const auto& topic : request.topics) {
+    if (slice.IsOver()) co_await slice.Pause();
+    if (topic.name.view() >= from) names.insert(topic.name.view());
+  }
+  co_return names;
 }
 
-Response::DescribeTopicPartitionsResponseTopic Refuse(const std::string& name) {
+Response::DescribeTopicPartitionsResponseTopic Refuse(std::string_view name) {
   Response::DescribeTopicPartitionsResponseTopic refused;
   refused.name = kafka::Text::Copy(name);
   refused.is_internal = IsInternalTopic(name);
@@ -87,12 +96,16 @@ Response RefuseAll(const DescribeTopicPartitionsRequest& request) {
 
 env::Task<Response> DescribeTopicPartitionsHandler::Handle(RequestContext& context,
                                                            const DescribeTopicPartitionsRequest& request) {
-  if (request.cursor && request.cursor->partition_index < 0) co_return RefuseAll(request);
   Response response;
+  if (!AdmitEntries(context, request.topics.size())) co_return response;
+  if (request.cursor && request.cursor->partition_index < 0) co_return RefuseAll(request);
   const metadata::ImagePtr image = context.services.metadata.Current();
   int32_t room = std::clamp(request.response_partition_limit, 1,
                             context.services.config.network.max_request_partition_size_limit);
-  for (const std::string& name : Wanted(*image, request)) {
+  const std::set<std::string_view> names = co_await TopicsToDescribe(*image, request);
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (const std::string_view name : names) {
+    if (slice.IsOver()) co_await slice.Pause();
     const metadata::TopicImage* topic = image->topics.Find(name);
     if (topic == nullptr) {
       response.topics.push_back(Refuse(name));

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "broker/replica/fetch_waiter.h"
 #include "broker/replica/partition_registry.h"
 #include "broker/replica/replication_quota.h"
@@ -16,9 +17,11 @@
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/read_replica.h"
 #include "broker/server/request_context.h"
+#include "broker/server/request_entries.h"
 #include "broker/server/services.h"
 #include "broker/server/topic_metrics.h"
 #include "lib/env/env.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/messages/fetch_request.h"
 #include "lib/kafka/messages/fetch_response.h"
 #include "lib/kafka/replica_id.h"
@@ -87,11 +90,35 @@ std::shared_ptr<replica::Partition> Find(const RequestContext& context, const Fe
                         : partitions.Find(key.topic, key.partition);
 }
 
-std::vector<Item> Resolve(const RequestContext& context, std::vector<FetchPartitionRequest> requested,
-                          bool uses_topic_ids) {
-  std::vector<Item> items;
-  items.reserve(requested.size());
+size_t CountFetchEntries(const FetchRequest& request) {
+  using Topic = FetchRequest::FetchTopic;
+  using Forgotten = FetchRequest::ForgottenTopic;
+  return CountPartitionEntries(request.topics, &Topic::topic, &Topic::partitions) +
+         CountPartitionEntries(request.forgotten_topics_data, &Forgotten::topic, &Forgotten::partitions);
+}
+
+// Keeps one entry for each partition, as a fetch session and Apache Kafka do. The entry has the position of
+// the first occurrence and the values of the last one.
+env::Task<void> MergeRepeatedPartitions(std::vector<FetchPartitionRequest>& requested) {
+  absl::flat_hash_map<FetchPartitionKey, size_t> positions;
+  positions.reserve(requested.size());
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (size_t i = 0; i < requested.size(); ++i) {
+    if (slice.IsOver()) co_await slice.Pause();
+    const size_t next_position = positions.size();
+    const size_t position = positions.try_emplace(requested[i].key, next_position).first->second;
+    if (position != i) requested[position] = std::move(requested[i]);
+  }
+  requested.resize(positions.size());
+}
+
+// Appends one item for each requested partition to `items`.
+env::Task<void> Resolve(const RequestContext& context, std::vector<FetchPartitionRequest> requested,
+                        bool uses_topic_ids, std::vector<Item>& items) {
+  items.reserve(items.size() + requested.size());
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (FetchPartitionRequest& one : requested) {
+    if (slice.IsOver()) co_await slice.Pause();
     Item item;
     const FetchPartitionKey& key = one.key;
     item.partition = Find(context, key, uses_topic_ids);
@@ -103,14 +130,15 @@ std::vector<Item> Resolve(const RequestContext& context, std::vector<FetchPartit
     item.request = std::move(one);
     items.push_back(std::move(item));
   }
-  return items;
 }
 
 // What the session fetches from here no more is not to wake it.
 env::Task<void> StopTelling(const RequestContext& context, const FetchRequest& request, bool uses_topic_ids,
                             std::shared_ptr<replica::FetchListener> listener) {
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const auto& topic : request.forgotten_topics_data) {
     for (const int32_t index : topic.partitions) {
+      if (slice.IsOver()) co_await slice.Pause();
       const FetchPartitionKey key{std::string(topic.topic), topic.topic_id, PartitionIndex(index)};
       const auto partition = Find(context, key, uses_topic_ids);
       if (partition != nullptr) co_await partition->StopTelling(listener);
@@ -159,7 +187,9 @@ struct Look {
 // Sends consumers to a replica that lies nearer; what they would have read here isn't read.
 env::Task<void> ChooseReplicas(RequestContext& context, const FetchReader& reader, std::vector<Item>& items) {
   const metadata::ImagePtr image = context.services.metadata.Current();
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (Item& item : items) {
+    if (slice.IsOver()) co_await slice.Pause();
     if (item.partition == nullptr) continue;
     const std::vector<replica::ReadReplica> replicas =
         co_await item.partition->ReadReplicas(item.request.fetch_offset);
@@ -213,7 +243,9 @@ replica::FetchOptions OptionsFor(const RequestContext& context, const Item& item
 env::Task<Look> ReadAll(const RequestContext& context, std::vector<Item>& items, const FetchRequest& request,
                         const FetchReader& reader, LookOptions look_options) {
   Look look;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (Item& item : items) {
+    if (slice.IsOver()) co_await slice.Pause();
     if (item.partition == nullptr || item.read_from != kNoNode) {
       look.answer_now = true;
       continue;
@@ -276,8 +308,7 @@ env::Task<void> AddChanged(const RequestContext& context, FetchSession& session,
     env::LaneGuard in_lane = co_await session.lane.Enter();
     session.WakeChanged(&changed);
   }
-  for (Item& item : Resolve(context, std::move(changed), session.uses_topic_ids()))
-    items.push_back(std::move(item));
+  if (!changed.empty()) co_await Resolve(context, std::move(changed), session.uses_topic_ids(), items);
 }
 
 env::Task<void> ReadOrWait(RequestContext& context, const FetchRequest& request, const FetchReader& reader,
@@ -411,6 +442,7 @@ int32_t ReplicaIdOf(const FetchRequest& request, int16_t version) {
 
 env::Task<FetchResponse> FetchHandler::Handle(RequestContext& context, const FetchRequest& request) {
   FetchResponse response;
+  if (!AdmitEntries(context, CountFetchEntries(request))) co_return response;
   const int32_t replica_id = ReplicaIdOf(request, context.api_version);
   // The reads that measure lag or probe a broker are not the traffic of a consumer.
   const bool counted = replica_id != kafka::kDebuggingReplicaId;
@@ -426,18 +458,25 @@ env::Task<FetchResponse> FetchHandler::Handle(RequestContext& context, const Fet
   }
   if (use.session != nullptr && !request.forgotten_topics_data.empty())
     co_await StopTelling(context, request, reader.uses_topic_ids, poll.listener);
-  std::vector<Item> items = Resolve(context, std::move(requested), reader.uses_topic_ids);
+  if (use.session == nullptr && requested.size() > 1) co_await MergeRepeatedPartitions(requested);
+  std::vector<Item> items;
+  co_await Resolve(context, std::move(requested), reader.uses_topic_ids, items);
   co_await ReadOrWait(context, request, reader, poll, use.session.get(), items);
   if (counted) {
     for (const Item& item : items) Count(context, item, reader);
   }
   const bool read_committed = request.isolation_level == kReadCommitted;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   if (use.session == nullptr) {
-    for (Item& item : items) AddToResponse(item, read_committed, &response);
+    for (Item& item : items) {
+      if (slice.IsOver()) co_await slice.Pause();
+      AddToResponse(item, read_committed, &response);
+    }
   } else {
     response.session_id = use.session->id();
     env::LaneGuard in_lane = co_await use.session->lane.Enter();
     for (Item& item : items) {
+      if (slice.IsOver()) co_await slice.Pause();
       const bool news = use.session->NoteAnswer(item.request.key, Noted(item));
       const bool rests = MayRest(item, reader);
       if (news || !use.incremental) AddToResponse(item, read_committed, &response);

@@ -11,7 +11,9 @@
 #include "broker/server/error_mapping.h"
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/request_context.h"
+#include "broker/server/request_entries.h"
 #include "broker/server/services.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/messages/find_coordinator_request.h"
 #include "lib/kafka/messages/find_coordinator_response.h"
 
@@ -71,6 +73,7 @@ FindCoordinatorResponse AsOne(Coordinator only) {
 
 env::Task<FindCoordinatorResponse> FindCoordinatorHandler::Handle(RequestContext& context,
                                                                   const FindCoordinatorRequest& request) {
+  if (!AdmitEntries(context, request.coordinator_keys.size())) co_return FindCoordinatorResponse();
   const bool many = context.api_version >= kFirstVersionWithMany;
   std::vector<std::string_view> keys;
   if (many) {
@@ -79,6 +82,8 @@ env::Task<FindCoordinatorResponse> FindCoordinatorHandler::Handle(RequestContext
     keys.push_back(request.key.view());
   }
   std::vector<Coordinator> answers;
+  answers.reserve(keys.size());
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   if (request.key_type == kGroupKey) {
     metadata::ImagePtr image = context.services.metadata.Current();
     if (image->topics.Find(kConsumerOffsetsTopic) == nullptr) {
@@ -87,11 +92,15 @@ env::Task<FindCoordinatorResponse> FindCoordinatorHandler::Handle(RequestContext
       co_await CreateTopicsAutomatically(context.services, std::move(missing));
       image = context.services.metadata.Current();
     }
-    for (const std::string_view key : keys) answers.push_back(Locate(context, *image, key));
+    for (const std::string_view key : keys) {
+      if (slice.IsOver()) co_await slice.Pause();
+      answers.push_back(Locate(context, *image, key));
+    }
   } else {
     // Neither transactions nor share groups have a coordinator here; said for good, so that nobody tries for
     // ever.
     for (const std::string_view key : keys) {
+      if (slice.IsOver()) co_await slice.Pause();
       Coordinator answer;
       answer.key = key;
       const bool known = request.key_type == kTransactionKey || request.key_type == kShareKey;

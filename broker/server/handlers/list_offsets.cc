@@ -1,14 +1,17 @@
 #include "broker/server/handlers/list_offsets.h"
 
-#include <map>
 #include <optional>
 #include <utility>
 
 #include "broker/replica/partition_registry.h"
 #include "broker/server/error_mapping.h"
 #include "broker/server/metadata_lookup.h"
+#include "broker/server/record_workers.h"
 #include "broker/server/request_context.h"
+#include "broker/server/request_entries.h"
 #include "broker/server/services.h"
+#include "broker/storage/deferred_record_search.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/messages/list_offsets_request.h"
 #include "lib/kafka/messages/list_offsets_response.h"
 
@@ -57,7 +60,8 @@ struct Bounds {
   Offset upper;  // what this reader may see up to
 };
 
-Status Look(storage::Log& log, int64_t timestamp, Bounds bounds, Answer* answer) {
+Status Look(storage::Log& log, int64_t timestamp, Bounds bounds, storage::DeferredRecordSearch* deferred,
+            Answer* answer) {
   switch (timestamp) {
     case kLatest:
       answer->offset = bounds.upper.value();
@@ -74,8 +78,8 @@ Status Look(storage::Log& log, int64_t timestamp, Bounds bounds, Answer* answer)
     default:
       break;
   }
-  auto found =
-      timestamp == kMaxTimestamp ? log.MaxTimestamp() : log.OffsetForTimestamp(timestamp, bounds.upper);
+  auto found = timestamp == kMaxTimestamp ? log.MaxTimestamp(deferred)
+                                          : log.OffsetForTimestamp(timestamp, bounds.upper, deferred);
   if (!found.ok()) return found.status();
   if (found->has_value() && (*found)->offset < bounds.upper) {
     answer->timestamp = (*found)->timestamp_ms;
@@ -83,6 +87,27 @@ Status Look(storage::Log& log, int64_t timestamp, Bounds bounds, Answer* answer)
     answer->leader_epoch = (*found)->leader_epoch.value();
   }
   return OkStatus();
+}
+
+// Runs `search` in the partition's lane, and decompresses expensive batches on a worker outside the lane.
+env::Task<Status> SearchWithWorkers(RequestContext& context, replica::Partition& partition,
+                                    replica::Partition::Look search,
+                                    storage::DeferredRecordSearch& deferred) {
+  // A search reads very few batches, so it needs more attempts only if the log keeps changing.
+  constexpr int kMaxAttempts = 10;
+  RecordWorkers& workers = context.services.record_workers;
+  auto run_light = [&deferred] { deferred.RunPending(RecordWorkers::kMaxLightBytes); };
+  // Apache Kafka may have stored batches that are larger than those which this broker accepts.
+  auto run_heavy = [&deferred] { deferred.RunPending(INT32_MAX); };
+  for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
+    Status searched = co_await partition.SearchLog(search);
+    if (!deferred.pending()) co_return searched;
+    co_await workers.light.Run(context.connection.client_host, run_light);
+    if (deferred.pending()) co_await workers.heavy.Run(context.connection.client_host, run_heavy);
+    if (deferred.pending()) break;
+  }
+  co_return MakeStatus(StatusCode::kDeadlineExceeded, "The search by timestamp in {} did not complete",
+                       ToString(partition.name()));
 }
 
 env::Task<Answer> AnswerOne(RequestContext& context, const ListOffsetsRequest& request,
@@ -111,9 +136,13 @@ env::Task<Answer> AnswerOne(RequestContext& context, const ListOffsetsRequest& r
   Bounds bounds{check.high_watermark};
   if (request.isolation_level == kReadCommitted) bounds.upper = check.last_stable_offset;
   if (request.replica_id != kConsumer) bounds.upper = check.log_end_offset;
-  auto look = [&](storage::Log& log, Offset) { return Look(log, asked.timestamp, bounds, &answer); };
-  env::Task<Status> looking =
-      IsSearch(asked.timestamp) ? partition->SearchLog(look) : partition->WithLog(look);
+  storage::DeferredRecordSearch deferred;
+  auto look = [&](storage::Log& log, Offset) {
+    return Look(log, asked.timestamp, bounds, &deferred, &answer);
+  };
+  env::Task<Status> looking = IsSearch(asked.timestamp)
+                                  ? SearchWithWorkers(context, *partition, look, deferred)
+                                  : partition->WithLog(look);
   Status looked = co_await std::move(looking);
   if (!looked.ok()) answer.error_code = Code(PartitionError(looked));
   const bool past_high_watermark = asked.timestamp == kLatest || answer.offset < 0;
@@ -133,17 +162,25 @@ env::Task<Answer> AnswerOne(RequestContext& context, const ListOffsetsRequest& r
 env::Task<ListOffsetsResponse> ListOffsetsHandler::Handle(RequestContext& context,
                                                           const ListOffsetsRequest& request) {
   ListOffsetsResponse response;
+  using Topic = ListOffsetsRequest::ListOffsetsTopic;
+  if (!AdmitEntries(context, CountPartitionEntries(request.topics, &Topic::name, &Topic::partitions)))
+    co_return response;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   // A partition that is named twice has no answer that the client could tell apart.
-  std::map<std::pair<std::string_view, int32_t>, int> times;
+  PartitionNameMap<int> times;
   for (const auto& topic : request.topics) {
-    for (const Asked& asked : topic.partitions) ++times[{topic.name.view(), asked.partition_index}];
+    for (const Asked& asked : topic.partitions) {
+      if (slice.IsOver()) co_await slice.Pause();
+      ++times[PartitionName(topic.name.view(), asked.partition_index)];
+    }
   }
   for (const auto& topic : request.topics) {
     ListOffsetsResponse::ListOffsetsTopicResponse answered;
     answered.name = topic.name;
     for (const Asked& asked : topic.partitions) {
+      if (slice.IsOver()) co_await slice.Pause();
       Answer answer;
-      int& named = times[{topic.name.view(), asked.partition_index}];
+      int& named = times[PartitionName(topic.name.view(), asked.partition_index)];
       if (named == kAnswered) continue;
       if (named > 1) {
         named = kAnswered;

@@ -4,6 +4,7 @@
 #include <array>
 #include <string_view>
 
+#include "broker/server/request_entries.h"
 #include "lib/kafka/messages/list_transactions_request.h"
 #include "lib/kafka/messages/list_transactions_response.h"
 
@@ -18,8 +19,9 @@ constexpr std::array<std::string_view, 8> kStates = {"Ongoing",        "PrepareC
 }  // namespace
 
 env::Task<kafka::ListTransactionsResponse> ListTransactionsHandler::Handle(
-    RequestContext&, const kafka::ListTransactionsRequest& request) {
+    RequestContext& context, const kafka::ListTransactionsRequest& request) {
   kafka::ListTransactionsResponse response;
+  if (!AdmitEntries(context, request.state_filters.size())) co_return response;
   for (const kafka::Text& state : request.state_filters) {
     const bool known = std::find(kStates.begin(), kStates.end(), state.view()) != kStates.end();
     if (!known) response.unknown_state_filters.push_back(state);

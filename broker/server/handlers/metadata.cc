@@ -1,12 +1,12 @@
 #include "broker/server/handlers/metadata.h"
 
 #include <algorithm>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/publisher.h"
 #include "broker/metadata/topic_name.h"
@@ -16,8 +16,10 @@
 #include "broker/server/error_mapping.h"
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/request_context.h"
+#include "broker/server/request_entries.h"
 #include "broker/server/services.h"
 #include "broker/server/suspected_brokers.h"
+#include "lib/env/time_slice.h"
 #include "lib/env/yield.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
@@ -37,6 +39,32 @@ constexpr int16_t kFirstVersionWithListenerNotFound = 6;
 constexpr int16_t kFirstVersionWithTopicIds = 12;
 // A description of 100,000 partitions takes tens of milliseconds, in which nobody else would be served.
 constexpr size_t kMostPartitionsAtOnce = 1000;
+// One request creates at most this many topics. The others are reported as unknown, and they are created when
+// the client retries.
+constexpr size_t kMaxAutoCreatedTopics = 1000;
+
+// The topics that a request names, each of them once. They point into the request.
+using DistinctTopics = std::vector<const MetadataRequest::MetadataRequestTopic*>;
+
+// The id decides if a topic has both an id and a name, because Java clients send an empty name with an id.
+bool IsRequestedById(const MetadataRequest::MetadataRequestTopic& topic) {
+  return !topic.name || topic.topic_id != TopicId();
+}
+
+env::Task<DistinctTopics> RemoveRepeatedTopics(const MetadataRequest& request) {
+  DistinctTopics topics;
+  if (!request.topics) co_return topics;
+  absl::flat_hash_set<TopicId> ids;
+  absl::flat_hash_set<std::string_view> names;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (const auto& topic : *request.topics) {
+    if (slice.IsOver()) co_await slice.Pause();
+    const bool is_new =
+        IsRequestedById(topic) ? ids.insert(topic.topic_id).second : names.insert(topic.name->view()).second;
+    if (is_new) topics.push_back(&topic);
+  }
+  co_return topics;
+}
 
 std::vector<int32_t> Plain(const metadata::Replicas& nodes) {
   std::vector<int32_t> plain;
@@ -129,28 +157,30 @@ bool LeadsAny(NodeId broker, const metadata::TopicImage* topic) {
 }
 
 // Of topics that are asked for by name or id. Who asks for all isn't waiting for a certain leader.
-bool IsLedBy(NodeId broker, const MetadataRequest& request, const MetadataImage& image) {
-  if (!request.topics) return false;
-  return std::any_of(request.topics->begin(), request.topics->end(), [&](const auto& topic) {
-    const bool by_name = topic.name && topic.topic_id == TopicId();
-    return LeadsAny(broker,
-                    by_name ? image.topics.Find(topic.name->view()) : image.topics.Find(topic.topic_id));
+bool IsLedBy(NodeId broker, const DistinctTopics& topics, const MetadataImage& image) {
+  return std::any_of(topics.begin(), topics.end(), [&](const auto* topic) {
+    return LeadsAny(broker, IsRequestedById(*topic) ? image.topics.Find(topic->topic_id)
+                                                    : image.topics.Find(topic->name->view()));
   });
 }
 
-// The names asked for that don't exist and may be created.
-std::vector<std::string> ToCreate(const RequestContext& context, const MetadataRequest& request,
-                                  const MetadataImage& image) {
-  std::set<std::string_view> missing;
-  const bool asked =
+// Returns the requested names that do not exist and may be created.
+env::Task<std::vector<std::string>> ToCreate(const RequestContext& context, const MetadataRequest& request,
+                                             const DistinctTopics& topics, const MetadataImage& image) {
+  std::vector<std::string> missing;
+  const bool allowed =
       context.api_version < kFirstVersionWithAutoCreationFlag || request.allow_auto_topic_creation;
-  if (!asked || !context.services.config.auto_create_topics_enable || !request.topics) return {};
-  for (const auto& topic : *request.topics) {
-    if (!topic.name || topic.topic_id != TopicId()) continue;
-    if (image.topics.Find(topic.name->view()) != nullptr) continue;
-    if (!metadata::TopicNameProblem(topic.name->view())) missing.insert(topic.name->view());
+  if (!allowed || !context.services.config.auto_create_topics_enable) co_return missing;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (const auto* topic : topics) {
+    if (slice.IsOver()) co_await slice.Pause();
+    if (IsRequestedById(*topic)) continue;
+    const std::string_view name = topic->name->view();
+    if (image.topics.Find(name) == nullptr && !metadata::TopicNameProblem(name)) missing.emplace_back(name);
+    if (missing.size() == kMaxAutoCreatedTopics) break;
   }
-  return {missing.begin(), missing.end()};
+  std::sort(missing.begin(), missing.end());
+  co_return missing;
 }
 
 bool AsksForMoreThanItsVersionHas(int16_t version, const MetadataRequest& request) {
@@ -175,8 +205,7 @@ MetadataResponse RefuseAll(const MetadataRequest& request) {
 MetadataResponse::MetadataResponseTopic Answer(const RequestContext& context, const MetadataImage& image,
                                                const MetadataRequest::MetadataRequestTopic& asked,
                                                bool operations) {
-  // Java sends an empty name with an id.
-  if (!asked.name || asked.topic_id != TopicId()) {
+  if (IsRequestedById(asked)) {
     const metadata::TopicImage* topic = image.topics.Find(asked.topic_id);
     if (topic != nullptr) return Describe(context, image, *topic, operations);
     auto refused = Refuse("", ErrorCode::kUnknownTopicId);
@@ -193,11 +222,11 @@ MetadataResponse::MetadataResponseTopic Answer(const RequestContext& context, co
 }
 
 // Waits until it is decided who leads what is asked for and was led by a broker that has just been lost.
-env::Task<void> AwaitVerdicts(RequestContext& context, const MetadataRequest& request,
+env::Task<void> AwaitVerdicts(RequestContext& context, const DistinctTopics& topics,
                               const MetadataImage& image) {
   SuspectedBrokers& suspected = context.services.suspected_brokers;
   for (const auto& [id, registration] : image.cluster.brokers) {
-    if (!suspected.Suspects(id) || !IsLedBy(id, request, image)) continue;
+    if (!suspected.Suspects(id) || !IsLedBy(id, topics, image)) continue;
     context.AllowNext();
     co_await suspected.AwaitVerdict(id);
   }
@@ -206,16 +235,18 @@ env::Task<void> AwaitVerdicts(RequestContext& context, const MetadataRequest& re
 }  // namespace
 
 env::Task<MetadataResponse> MetadataHandler::Handle(RequestContext& context, const MetadataRequest& request) {
-  if (AsksForMoreThanItsVersionHas(context.api_version, request)) co_return RefuseAll(request);
   MetadataResponse response;
+  if (request.topics && !AdmitEntries(context, request.topics->size())) co_return response;
+  if (AsksForMoreThanItsVersionHas(context.api_version, request)) co_return RefuseAll(request);
+  const DistinctTopics topics = co_await RemoveRepeatedTopics(request);
   metadata::ImagePtr image = context.services.metadata.Current();
-  const std::vector<std::string> to_create = ToCreate(context, request, *image);
+  const std::vector<std::string> to_create = co_await ToCreate(context, request, topics, *image);
   if (!to_create.empty()) {
     context.AllowNext();
     (void)co_await CreateTopicsAutomatically(context.services, to_create);
     image = context.services.metadata.Current();
   }
-  co_await AwaitVerdicts(context, request, *image);
+  co_await AwaitVerdicts(context, topics, *image);
   image = context.services.metadata.Current();
   AddBrokers(context, *image, &response);
   response.cluster_id = kafka::Text::Copy(context.services.cluster_id);
@@ -234,11 +265,8 @@ env::Task<MetadataResponse> MetadataHandler::Handle(RequestContext& context, con
     }
     co_return response;
   }
-  std::set<std::pair<TopicId, std::string_view>> answered;
-  for (const auto& asked : *request.topics) {
-    const std::string_view name = asked.name ? asked.name->view() : std::string_view();
-    if (!answered.emplace(asked.topic_id, name).second) continue;
-    response.topics.push_back(Answer(context, *image, asked, operations));
+  for (const auto* topic : topics) {
+    response.topics.push_back(Answer(context, *image, *topic, operations));
     if (pace.IsPauseDue(1 + response.topics.back().partitions.size())) co_await env::Yield();
   }
   co_return response;

@@ -6,7 +6,9 @@
 #include "broker/server/error_mapping.h"
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/request_context.h"
+#include "broker/server/request_entries.h"
 #include "broker/server/services.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/messages/offset_for_leader_epoch_request.h"
 #include "lib/kafka/messages/offset_for_leader_epoch_response.h"
 
@@ -49,10 +51,15 @@ env::Task<EpochAnswer> AnswerEpoch(RequestContext& context, std::string_view top
 env::Task<OffsetForLeaderEpochResponse> OffsetForLeaderEpochHandler::Handle(
     RequestContext& context, const OffsetForLeaderEpochRequest& request) {
   OffsetForLeaderEpochResponse response;
+  using Topic = OffsetForLeaderEpochRequest::OffsetForLeaderTopic;
+  if (!AdmitEntries(context, CountPartitionEntries(request.topics, &Topic::topic, &Topic::partitions)))
+    co_return response;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const auto& topic : request.topics) {
     OffsetForLeaderEpochResponse::OffsetForLeaderTopicResult answered;
     answered.topic = topic.topic;
     for (const AskedEpoch& asked : topic.partitions) {
+      if (slice.IsOver()) co_await slice.Pause();
       EpochAnswer answer = co_await AnswerEpoch(context, topic.topic.view(), asked);
       answered.partitions.push_back(answer);
     }

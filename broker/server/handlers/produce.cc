@@ -1,6 +1,7 @@
 #include "broker/server/handlers/produce.h"
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,12 +10,15 @@
 #include "broker/server/error_mapping.h"
 #include "broker/server/leader_hint.h"
 #include "broker/server/metadata_lookup.h"
+#include "broker/server/produce_validator.h"
 #include "broker/server/request_context.h"
+#include "broker/server/request_entries.h"
 #include "broker/server/services.h"
 #include "broker/server/topic_metrics.h"
 #include "broker/storage/batch_validator.h"
 #include "lib/base/log.h"
 #include "lib/env/env.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/messages/produce_request.h"
 #include "lib/kafka/messages/produce_response.h"
 #include "lib/kafka/record_batch.h"
@@ -36,6 +40,18 @@ constexpr int16_t kFirstVersionWithLeaderHints = 10;
 constexpr std::string_view kAdminClientId = "__admin_client";
 constexpr int16_t kAcksAll = -1;
 constexpr int16_t kNoAcks = 0;
+// A response explains and logs only this many rejected batches. The others get only their error code, because
+// an explanation can be 40 times as large as its batch.
+constexpr int kMaxExplainedRejections = 100;
+
+// The state that the partitions of one request share.
+struct ProduceProgress {
+  explicit ProduceProgress(RequestContext& context) : validator(context) {}
+  bool MayExplainRejection() { return ++rejections <= kMaxExplainedRejections; }
+
+  ProduceValidator validator;
+  int rejections = 0;
+};
 
 // A partition whose records have been appended and wait to be committed.
 struct Pending {
@@ -72,7 +88,8 @@ void Refuse(ErrorCode error, std::string message, Answer* answer) {
   if (!message.empty()) answer->error_message = kafka::Text(std::move(message));
 }
 
-void RefuseRecords(storage::ValidationResult& invalid, Answer* answer) {
+void RefuseRecords(storage::ValidationResult& invalid, bool explain, Answer* answer) {
+  if (!explain) return Refuse(ErrorOf(invalid.error), "", answer);
   for (storage::RecordError& record : invalid.record_errors) {
     ProduceResponse::BatchIndexAndErrorMessage error;
     error.batch_index = record.batch_index;
@@ -118,7 +135,7 @@ struct AppendedTo {
 
 // Appends the records of one partition.
 env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Partition> partition,
-                            const Asked& asked, bool acks_all, AppendedTo* to) {
+                            const Asked& asked, bool acks_all, ProduceProgress& progress, AppendedTo* to) {
   Answer answer;
   answer.index = asked.index;
   answer.base_offset = -1;
@@ -128,8 +145,21 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
   const TopicMetrics& topic = context.services.topic_metrics.Of(*partition);
   topic.ProduceRequest();
   const std::string_view bytes = asked.records ? asked.records->contiguous() : std::string_view();
-  storage::ValidationResult valid = storage::ValidateProduced(
-      context.Writable(bytes), *partition->config(), context.api_version, options.now_ms, partition->name());
+  if (progress.validator.exhausted()) {
+    // The producer retries, and its next request gets a new allowance.
+    Refuse(ErrorCode::kRequestTimedOut, "", &answer);
+    CountRefusal(context.services, topic, answer, bytes);
+    co_return answer;
+  }
+  const std::shared_ptr<const storage::LogConfig> config = partition->config();
+  const ProduceValidator::Batch batch{context.Writable(bytes), *config, partition->name(), options.now_ms};
+  std::optional<storage::ValidationResult> validation = progress.validator.TryValidateInline(batch);
+  if (!validation) {
+    validation = co_await progress.validator.ValidateOnWorker(batch);
+    // Otherwise LogAppendTime would go backwards, because other batches were appended in the meantime.
+    options.now_ms = context.services.env.clock.WallTimeMs();
+  }
+  storage::ValidationResult& valid = *validation;
   if (!valid.ok()) {
     log::Debug("server", "records of {} for {} are refused: {}", context.connection.client_host,
                ToString(partition->name()), valid.message);
@@ -137,7 +167,7 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
       answer.log_start_offset = (co_await partition->Summarize()).log_start_offset.value();
     }
     CountInvalidRecords(context.services.metrics, valid);
-    RefuseRecords(valid, &answer);
+    RefuseRecords(valid, progress.MayExplainRejection(), &answer);
     CountRefusal(context.services, topic, answer, bytes);
     co_return answer;
   }
@@ -149,8 +179,10 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
   }
   replica::Appended& result = *appended;
   if (result.rejection != AppendRejection::kNone) {
-    log::Info("server", "records of {} for {} are refused: {}", context.connection.client_host,
-              ToString(partition->name()), result.rejection_reason);
+    if (progress.MayExplainRejection()) {
+      log::Info("server", "records of {} for {} are refused: {}", context.connection.client_host,
+                ToString(partition->name()), result.rejection_reason);
+    }
     // Kafka doesn't tell the client its reason, but where the log begins.
     answer.log_start_offset = result.log_start_offset.value();
     Refuse(RejectionError(result.rejection), "", &answer);
@@ -188,7 +220,9 @@ env::Task<void> WaitUntilCommitted(RequestContext& context, absl::Duration timeo
   const env::Clock& clock = context.services.env.clock;
   const env::MonotonicTime began = clock.Now();
   ++context.services.waiting.produces;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const Pending& one : pending) {
+    if (slice.IsOver()) co_await slice.Pause();
     const absl::Duration spent = clock.Now() - context.received_at;
     const absl::Duration left = timeout - spent;
     Status committed = co_await one.partition->WaitUntilCommitted(one.end, one.leader_epoch, left);
@@ -223,7 +257,7 @@ void AddLeaderHints(const RequestContext& context, ProduceResponse* response) {
   }
 }
 
-// Every partition is refused alike.
+// Rejects every partition with the same error. The response borrows `message`, which must be a literal.
 ProduceResponse RefuseAll(RequestContext& context, const ProduceRequest& request, ErrorCode error,
                           std::string_view message) {
   ProduceResponse response;
@@ -234,7 +268,8 @@ ProduceResponse RefuseAll(RequestContext& context, const ProduceRequest& request
     for (const Asked& asked : topic.partition_data) {
       Answer answer;
       answer.index = asked.index;
-      Refuse(error, std::string(message), &answer);
+      Refuse(error, "", &answer);
+      if (!message.empty()) answer.error_message = kafka::Text(message);
       refused.partition_responses.push_back(std::move(answer));
     }
     response.responses.push_back(std::move(refused));
@@ -269,6 +304,10 @@ bool AnyFailed(const ProduceResponse& response) {
 }  // namespace
 
 env::Task<ProduceResponse> ProduceHandler::Handle(RequestContext& context, const ProduceRequest& request) {
+  ProduceResponse response;
+  using Topic = ProduceRequest::TopicProduceData;
+  if (!AdmitEntries(context, CountPartitionEntries(request.topic_data, &Topic::name, &Topic::partition_data)))
+    co_return response;
   if (request.acks < kAcksAll || request.acks > 1) {
     co_return RefuseAll(context, request, ErrorCode::kInvalidRequiredAcks, "");
   }
@@ -280,7 +319,8 @@ env::Task<ProduceResponse> ProduceHandler::Handle(RequestContext& context, const
     co_return RefuseAll(context, request, ErrorCode::kInvalidTxnState,
                         "This broker doesn't serve transactions");
   }
-  ProduceResponse response;
+  ProduceProgress progress(context);
+  env::TimeSlice slice;
   const bool by_id = context.api_version >= kFirstVersionWithTopicIds;
   std::vector<Pending> pending;
   for (const auto& topic : request.topic_data) {
@@ -289,6 +329,7 @@ env::Task<ProduceResponse> ProduceHandler::Handle(RequestContext& context, const
     answered.topic_id = topic.topic_id;
     answered.partition_responses.reserve(topic.partition_data.size());
     for (const Asked& asked : topic.partition_data) {
+      if (slice.IsOver()) co_await slice.Pause();
       const PartitionIndex index(asked.index);
       auto partition = by_id ? context.services.partitions.Find(topic.topic_id, index)
                              : context.services.partitions.Find(topic.name.view(), index);
@@ -303,7 +344,7 @@ env::Task<ProduceResponse> ProduceHandler::Handle(RequestContext& context, const
         answer.index = asked.index;
         Refuse(ErrorCode::kInvalidTopicException, "", &answer);
       } else {
-        answer = co_await AppendOne(context, partition, asked, request.acks == kAcksAll, &to);
+        answer = co_await AppendOne(context, partition, asked, request.acks == kAcksAll, progress, &to);
       }
       if (to.end != kNoOffset && request.acks == kAcksAll) {
         pending.push_back({partition, to.end, to.leader_epoch, response.responses.size(),

@@ -1,5 +1,6 @@
 #include "broker/server/handlers/write_txn_markers.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <span>
@@ -14,9 +15,11 @@
 #include "broker/server/error_mapping.h"
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/request_context.h"
+#include "broker/server/request_entries.h"
 #include "broker/server/services.h"
 #include "lib/env/env.h"
-#include "lib/env/for_each_bounded.h"
+#include "lib/env/for_each_in_slices.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/control_record.h"
 #include "lib/kafka/messages/write_txn_markers_request.h"
 #include "lib/kafka/messages/write_txn_markers_response.h"
@@ -84,6 +87,15 @@ env::Task<void> AnswerOne(RequestContext& context, std::string_view topic, const
   into->error_code = Code(error);
 }
 
+size_t CountMarkerEntries(const WriteTxnMarkersRequest& request) {
+  using Topic = WriteTxnMarkersRequest::WritableTxnMarkerTopic;
+  size_t entries = 0;
+  for (const Marker& marker : request.markers)
+    entries +=
+        std::max<size_t>(1, CountPartitionEntries(marker.topics, &Topic::name, &Topic::partition_indexes));
+  return entries;
+}
+
 }  // namespace
 
 env::Task<WriteTxnMarkersResponse> WriteTxnMarkersHandler::Handle(RequestContext& context,
@@ -97,13 +109,17 @@ env::Task<WriteTxnMarkersResponse> WriteTxnMarkersHandler::Handle(RequestContext
   static_assert(std::is_nothrow_move_constructible_v<WriteTxnMarkersResponse::WritableTxnMarkerResult> &&
                 std::is_nothrow_move_constructible_v<WriteTxnMarkersResponse::WritableTxnMarkerTopicResult>);
   WriteTxnMarkersResponse response;
+  if (!AdmitEntries(context, CountMarkerEntries(request))) co_return response;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   std::vector<Place> places;
   absl::flat_hash_map<int64_t, size_t> of_producers;
   for (const Marker& marker : request.markers) {
+    if (slice.IsOver()) co_await slice.Pause();
     // One for each producer: of several a coordinator takes the last one's word.
     const auto [known, is_new] = of_producers.emplace(marker.producer_id, response.markers.size());
     if (is_new) response.markers.emplace_back().producer_id = marker.producer_id;
     for (const auto& topic : marker.topics) {
+      if (slice.IsOver()) co_await slice.Pause();
       auto& answered = response.markers[known->second].topics.emplace_back();
       answered.name = topic.name;
       answered.partitions.resize(topic.partition_indexes.size());
@@ -113,7 +129,7 @@ env::Task<WriteTxnMarkersResponse> WriteTxnMarkersHandler::Handle(RequestContext
       }
     }
   }
-  co_await env::ForEachBounded(places.size(), kMostAtOnce, [&](size_t i) {
+  co_await env::ForEachInSlices(places.size(), kMostAtOnce, [&](size_t i) {
     return AnswerOne(context, places[i].topic, *places[i].marker, places[i].answer);
   });
   co_return response;

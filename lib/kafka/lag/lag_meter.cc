@@ -9,7 +9,7 @@
 
 #include "lib/env/executor.h"
 #include "lib/env/one_shot.h"
-#include "lib/env/yield.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/record.h"
 
 namespace dohle::kafka::lag {
@@ -44,8 +44,8 @@ bool ContinueSearch(std::string_view bytes, RecordSearch* search) {
     if (batch->next_offset().value() <= search->next_offset) continue;
     if (!batch->is_control()) {
       StatusOr<RecordReader> reader = RecordReader::Open(*batch, kMaxDecompressedBytes);
-      Record record;
-      while (reader.ok() && reader->Next(&record)) {
+      RecordOutline record;
+      while (reader.ok() && reader->Skim(&record)) {
         if (record.offset.value() < search->next_offset) continue;
         search->timestamp_ms = record.timestamp_ms;
         return true;
@@ -154,7 +154,10 @@ env::Task<void> LagMeter::Search(Round* round, NodeId leader, std::vector<Record
         co_await round->reader->ReadBatches(leader, std::move(requests));
     PendingReads unfinished;
     bool first = true;
+    env::TimeSlice slice;
     for (const std::optional<std::string>& bytes : responses) {
+      // Even a small batch can take milliseconds to decompress.
+      if (slice.IsOver()) co_await slice.Pause();
       PendingRead read = std::move(reads.front());
       reads.pop_front();
       if (!bytes) continue;
@@ -168,8 +171,6 @@ env::Task<void> LagMeter::Search(Round* round, NodeId leader, std::vector<Record
         if (!advanced) read.max_bytes = std::min(read.max_bytes * kReadGrowthFactor, kMaxReadBytes);
         unfinished.push_back(std::move(read));
       }
-      // Decompressing many large batches in a row would block the event loop.
-      if (bytes->size() > static_cast<size_t>(kFirstReadBytes)) co_await env::Yield();
     }
     pending.splice(pending.begin(), unfinished);
   }

@@ -148,7 +148,8 @@ std::string DescribeHeader(const RecordBatchView& batch) {
 std::string Describe(const Record& record) {
   std::string text = std::to_string(record.offset.value()) + " " + std::to_string(record.timestamp_ms) + " " +
                      Hash(record.key) + " " + Hash(record.value);
-  for (const RecordHeader& header : record.headers) text += " " + Hash(header.key) + "=" + Hash(header.value);
+  for (const RecordHeader& header : record.headers.Decode())
+    text += " " + Hash(header.key) + "=" + Hash(header.value);
   return text + "\n";
 }
 
@@ -193,7 +194,7 @@ TEST(VectorsTest, RecordBatches) {
     RecordBatchBuilder builder(OptionsOf(*batch));
     for (Record record; reader->Next(&record);) {
       text += Describe(record);
-      builder.Append(record.timestamp_ms, record.key, record.value, record.headers);
+      builder.Append(record.timestamp_ms, record.key, record.value, record.headers.Decode());
     }
     ASSERT_TRUE(reader->status().ok()) << reader->status();
     ASSERT_EQ(text, expected);

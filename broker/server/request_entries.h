@@ -1,0 +1,44 @@
+// Limits the number of partitions, topics or keys that one request may name.
+//
+// An entry of four bytes can take several hundred bytes while it is served, so the size of a request alone
+// does not bound the memory that the request needs. All functions run on the thread of the connection.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "absl/container/flat_hash_map.h"
+#include "broker/server/request_context.h"
+
+namespace dohle::server {
+
+// A broker that has more than half this many replicas allows twice the number of its replicas instead.
+inline constexpr size_t kMaxRequestEntries = 200'000;
+
+// Returns the number of entries in `topics`. `name` and `partitions` are pointers to members of a topic.
+// Handlers hash or copy the name once for each partition, so a name that is longer than any valid topic name
+// makes its partitions count several times.
+template <typename Topics, typename Name, typename Partitions>
+size_t CountPartitionEntries(const Topics& topics, Name name, Partitions partitions) {
+  constexpr size_t kShortestInvalidNameBytes = 250;
+  size_t entries = 0;
+  for (const auto& topic : topics) {
+    const size_t weight = 1 + (topic.*name).size() / kShortestInvalidNameBytes;
+    entries += weight * std::max<size_t>(1, (topic.*partitions).size());
+  }
+  return entries;
+}
+
+// Returns whether a request with this many entries may be served. If not, the connection is closed without a
+// response, as it is for a malformed request, and the handler should return an empty response at once.
+bool AdmitEntries(RequestContext& context, size_t entries);
+
+// Identifies a partition in a request. The name borrows from the request.
+using PartitionName = std::pair<std::string_view, int32_t>;
+template <typename Value>
+using PartitionNameMap = absl::flat_hash_map<PartitionName, Value>;
+
+}  // namespace dohle::server
