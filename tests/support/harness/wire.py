@@ -20,6 +20,13 @@ class Malformed(Exception):
     """Bytes that the schema can't explain."""
 
 
+class EncodedArray:
+    """The value of an array field whose `count` elements are already encoded in `data`."""
+
+    def __init__(self, count, data):
+        self.count, self.data = count, data
+
+
 class Reader:
     def __init__(self, data):
         self.data, self.at = data, 0
@@ -112,10 +119,15 @@ class Field:
                 return b"\0"
             return b"\xff\xff" if self.type == "string" else b"\xff\xff\xff\xff"
         if self.array:
-            head = varint(len(value) + 1) if compact else struct.pack(">i", len(value))
-            return head + b"".join(self._write_one(v, version, compact) for v in value)
+            if not isinstance(value, EncodedArray):
+                value = EncodedArray(len(value), b"".join(self._write_one(v, version, compact) for v in value))
+            return (varint(value.count + 1) if compact else struct.pack(">i", value.count)) + value.data
         head = b"\x01" if self.struct and self.nullable(version) else b""
         return head + self._write_one(value, version, compact)
+
+    def write_element(self, value, version):
+        """Returns the bytes of one element of this array field."""
+        return self._write_one(value, version, self.flexible(version))
 
     def _write_one(self, value, version, compact):
         kind = self.element
