@@ -8,6 +8,7 @@
 #include "broker/controller/partition_change.h"
 #include "broker/controller/rules.h"
 #include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::controller {
 namespace {
@@ -153,7 +154,7 @@ class PartitionAlteration {
     }
     if (refusal.code != ErrorCode::kNone) {
       if (++refusals_ <= kMaxLoggedRefusals) {
-        log::Info("controller", "refused AlterPartition of broker {} for {}-{}: {}", broker_.value(),
+        log::LimitedInfo("controller", "refused AlterPartition of broker {} for {}-{}: {}", broker_.value(),
                   topic.name, data.partition_index, refusal.why);
       }
       result.error_code = kafka::ToCode(refusal.code);

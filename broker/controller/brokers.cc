@@ -10,7 +10,7 @@
 #include "broker/metadata/format.h"
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/registration_fields.h"
-#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::controller {
 namespace {
@@ -341,8 +341,8 @@ Decision<kafka::BrokerRegistrationResponse> RegisterBroker(const DecisionContext
   const ApiError error = CheckRegistration(context, heartbeats, request, existing);
   if (!error.ok()) {
     // The response has no place for the message.
-    log::Warning("controller", "refused the registration of broker {}: {} ({})", id.value(), Name(error.code),
-                 error.message.value_or(""));
+    log::LimitedWarning("controller", "refused the registration of broker {}: {} ({})", id.value(),
+                        Name(error.code), error.message.value_or(""));
     decision.response.error_code = kafka::ToCode(error.code);
     return decision;
   }

@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -241,7 +241,7 @@ void GroupOffsets::DeleteGroups(const Call& call, const std::vector<std::string_
       result.error_code = Code(group == nullptr ? ErrorCode::kGroupIdNotFound : ErrorCode::kNonEmptyGroup);
       continue;
     }
-    log::Info(kModule, "group {}: deleted on request", id);
+    log::LimitedInfo(kModule, "group {}: deleted on request", id);
     EraseAll(id, records);
     for (const std::string& key : group->foreign_keys) records.push_back({key, std::nullopt});
     if (group->type == GroupType::kClassic) records.push_back(GroupTombstone(id));
@@ -315,7 +315,7 @@ void GroupOffsets::Expire() {
     if (group.type == GroupType::kShare) continue;
     if (!ExpireGroup(group, records) || group.type != GroupType::kClassic || !group.Is(GroupState::kEmpty))
       continue;
-    log::Info(kModule, "group {}: removed, it is empty and its offsets have expired", id);
+    log::LimitedInfo(kModule, "group {}: removed, it is empty and its offsets have expired", id);
     records.push_back(GroupTombstone(id));
     core_.RemoveGroup(id);
     FlushIfLarge(records);

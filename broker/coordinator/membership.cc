@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -36,7 +36,8 @@ void Membership::PrepareRebalance(Group& group, std::string_view reason) {
   core_.timers.Cancel(std::exchange(group.sync_timer, kNoTimer));
   const bool is_initial = group.Is(GroupState::kEmpty);
   group.TransitionTo(GroupState::kPreparingRebalance, core_.now.wall_ms);
-  log::Info(kModule, "group {}: rebalance of generation {}: {}", group.id(), group.generation(), reason);
+  log::LimitedInfo(kModule, "group {}: rebalance of generation {}: {}", group.id(), group.generation(),
+                   reason);
   if (is_initial) {
     // The group is new: more members will come, and each would start another rebalance.
     const int32_t delay_ms = core_.config.group_initial_rebalance_delay_ms;
@@ -75,7 +76,7 @@ void Membership::CompleteJoin(Group& group) {
     if (!member.awaiting_join && !member.instance_id) absent.push_back(member.id);
   }
   for (const std::string& id : absent) {
-    log::Info(kModule, "group {}: member {} has not rejoined, it is removed", group.id(), id);
+    log::LimitedInfo(kModule, "group {}: member {} has not rejoined, it is removed", group.id(), id);
     Remove(group, id);
   }
   if (!group.ElectJoinedLeader() && !group.members().empty()) {
@@ -86,7 +87,7 @@ void Membership::CompleteJoin(Group& group) {
   }
   group.StartNextGeneration(core_.now.wall_ms);
   if (group.Is(GroupState::kEmpty)) {
-    log::Info(kModule, "group {}: empty in generation {}", group.id(), group.generation());
+    log::LimitedInfo(kModule, "group {}: empty in generation {}", group.id(), group.generation());
     // If this fails the generation before comes to life again with the next coordinator, and its members
     // expire.
     std::vector<Record> records;
@@ -98,8 +99,8 @@ void Membership::CompleteJoin(Group& group) {
 }
 
 void Membership::StartGeneration(Group& group) {
-  log::Info(kModule, "group {}: generation {} with {} members", group.id(), group.generation(),
-            group.members().size());
+  log::LimitedInfo(kModule, "group {}: generation {} with {} members", group.id(), group.generation(),
+                   group.members().size());
   for (Member& member : group.members()) {
     if (const auto waiting = group.TakeAwaitingJoin(member)) {
       core_.Answer(*waiting, CurrentGeneration(group, member, group.IsLeader(member.id)));
@@ -180,8 +181,8 @@ ErrorCode Membership::LeaveOne(Group& group, const kafka::LeaveGroupRequest::Mem
     const ErrorCode error = group.ValidateMember(who.member_id, View(who.group_instance_id));
     if (error != ErrorCode::kNone) return error;
   }
-  log::Info(kModule, "group {}: member {} leaves; client reason: {}", group.id(), who.member_id.view(),
-            who.reason ? who.reason->view() : "not provided");
+  log::LimitedInfo(kModule, "group {}: member {} leaves; client reason: {}", group.id(), who.member_id.view(),
+                   who.reason ? who.reason->view() : "not provided");
   Remove(group, who.member_id);
   return ErrorCode::kNone;
 }
@@ -242,8 +243,8 @@ void Membership::ExpireMember(Group& group, const TimerQueue::Due& due) {
 }
 
 void Membership::RemoveSilentMember(Group& group, std::string_view member_id) {
-  log::Info(kModule, "group {}: member {} has been silent for its session time-out, it is removed",
-            group.id(), member_id);
+  log::LimitedInfo(kModule, "group {}: member {} has been silent for its session time-out, it is removed",
+                   group.id(), member_id);
   Remove(group, member_id);
   if (group.Is(GroupState::kStable) || group.Is(GroupState::kCompletingRebalance)) {
     PrepareRebalance(group, fmt::format("member {} has expired", member_id));

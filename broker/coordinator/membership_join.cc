@@ -3,7 +3,7 @@
 
 #include "broker/coordinator/membership.h"
 #include "lib/base/check.h"
-#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -41,7 +41,7 @@ void Membership::Join(const Call& call, const kafka::JoinGroupRequest& request) 
     // Its members spoke a protocol that isn't served here, so none of them lives: the group becomes a classic
     // one.
     for (const std::string& key : group->foreign_keys) records.push_back({key, std::nullopt});
-    log::Info(kModule, "group {}: becomes a classic group", group_id);
+    log::LimitedInfo(kModule, "group {}: becomes a classic group", group_id);
     group = nullptr;
   }
   const bool is_new_group = group == nullptr;
@@ -109,8 +109,8 @@ void Membership::JoinAsNew(Group& group, Joining& joining) {
     AddMember(group, joining, std::move(member_id));
     return;
   }
-  log::Info(kModule, "group {}: static member {} comes back, {} takes the place of {}", group.id(),
-            request.group_instance_id->view(), member_id, *existing);
+  log::LimitedInfo(kModule, "group {}: static member {} comes back, {} takes the place of {}", group.id(),
+                   request.group_instance_id->view(), member_id, *existing);
   ReplaceStaticMember(group, joining, *existing, std::move(member_id));
 }
 

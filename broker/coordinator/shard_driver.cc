@@ -5,6 +5,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/record_batch_builder.h"
 
@@ -234,8 +235,9 @@ void ShardDriver::Queue(Effects effects, Afterwards* afterwards) {
     queued.size = SizeOf(queued.write);
     if (!FitsIntoABatch(queued)) {
       // Found out by the append it would take with it all that was decided meanwhile, other groups' too.
-      log::Warning(kModule, "{} bytes are more than a batch of partition {} of __consumer_offsets may have",
-                   queued.size, partition_.value());
+      log::LimitedWarning(kModule,
+                          "{} bytes are more than a batch of partition {} of __consumer_offsets may have",
+                          queued.size, partition_.value());
       return Queue(shard_->OnWritesRefused(position, ErrorCode::kRecordListTooLarge, Now()), afterwards);
     }
     queued_bytes_ += queued.size;
@@ -324,8 +326,8 @@ env::Task<void> ShardDriver::Flush(std::shared_ptr<ShardDriver> self, Batch batc
       if (appended.ok()) {
         afterwards = self->Absorb(self->shard_->OnWritten(next->last, *appended, self->Now()));
       } else {
-        log::Warning(kModule, "can't append to partition {} of __consumer_offsets: {}",
-                     self->partition_.value(), Message(appended.status()));
+        log::LimitedWarning(kModule, "can't append to partition {} of __consumer_offsets: {}",
+                            self->partition_.value(), Message(appended.status()));
         // What was decided since stands on what has failed.
         self->ForgetQueued();
         afterwards = self->Absorb(self->shard_->OnWriteFailed(FromAppend(appended.status()), self->Now()));

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "broker/metadata/batch_checks.h"
-#include "lib/base/log.h"
 #include "lib/env/blocking_pool.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::metadata {
 namespace {
@@ -136,7 +136,7 @@ env::Task<QuorumServer::FetchOutcome> QuorumServer::TryFetch(const kafka::FetchR
       outcome.records = *std::move(records);
       co_return outcome;
     }
-    log::Error(
+    log::LimitedError(
         "metadata",
         "Cannot read the metadata log at offset {}: {}. If the log is damaged and the other voters are "
         "healthy, restart this node to repair it.",

@@ -6,6 +6,7 @@
 
 #include "broker/replica/replica_set.h"
 #include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::replica {
 namespace {
@@ -62,7 +63,7 @@ env::Task<Status> ReplicaSet::BeginMove(std::shared_ptr<Partition> partition, Di
     if (env::IsDeviceFailure(created)) DirectoryFailed(directory, name, created);
     co_return created;
   }
-  log::Info("replica", "{} is being moved to {}", ToString(name), env::ParentPath(log->directory()));
+  log::LimitedInfo("replica", "{} is being moved to {}", ToString(name), env::ParentPath(log->directory()));
   auto future = std::make_unique<storage::FutureLog>(std::move(log), directory);
   std::unique_ptr<storage::FutureLog> refused = co_await partition->BeginMove(std::move(future));
   if (refused == nullptr) {
@@ -162,7 +163,8 @@ env::Task<void> ReplicaSet::FinishMove(std::shared_ptr<Partition> partition, Dir
       if (!restored.ok()) log::Error("replica", "{} is lost: {}", old->directory(), Message(restored));
     } else {
       removals_.Add(old->directory(), env_.clock.WallTimeMs() + old->config().file_delete_delay_ms);
-      log::Info("replica", "{} lies in {} now", ToString(partition->name()), logs_.FindDirectory(to)->path());
+      log::LimitedInfo("replica", "{} lies in {} now", ToString(partition->name()),
+                       logs_.FindDirectory(to)->path());
     }
   }
   // It failed while the log came: who took its partitions offline hasn't seen this one there.

@@ -9,7 +9,7 @@
 #include "broker/server/live_config.h"
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/services.h"
-#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 #include "lib/kafka/messages/create_topics_request.h"
 #include "lib/kafka/messages/create_topics_response.h"
 
@@ -66,7 +66,7 @@ env::Task<StringMap<kafka::ErrorCode>> CreateTopicsAutomatically(Services& servi
     if (error == kafka::ErrorCode::kNone || error == kafka::ErrorCode::kTopicAlreadyExists) continue;
     // One line is enough, because the topics of a request usually fail for the same reason.
     if (failed.empty()) {
-      log::Warning("server", "topic {} can't be created automatically: {} {}", result.name.view(),
+      log::LimitedWarning("server", "topic {} can't be created automatically: {} {}", result.name.view(),
                    kafka::Name(error),
                    result.error_message ? result.error_message->view() : std::string_view());
     }

@@ -4,9 +4,9 @@
 
 #include "broker/server/controller_channel.h"
 #include "broker/server/services.h"
-#include "lib/base/log.h"
 #include "lib/env/address_bytes.h"
 #include "lib/env/env.h"
+#include "lib/env/limited_log.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/default_principal_data.h"
 #include "lib/kafka/messages/envelope_request.h"
@@ -64,8 +64,8 @@ env::Task<Forwarded> Forward(RequestContext& context, bool* overloaded) {
     writer.Raw(*answer);
     result.answer = writer.Finish();
   } else if (answer.status().code() == StatusCode::kInternal) {
-    log::Warning("server", "closing the connection of {}: {}", context.connection.client_host,
-                 Message(answer.status()));
+    log::LimitedWarning("server", "closing the connection of {}: {}", context.connection.client_host,
+                        Message(answer.status()));
     context.CloseConnection();
   } else {
     result.serve_here = true;

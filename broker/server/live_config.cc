@@ -5,7 +5,7 @@
 
 #include "broker/server/abbreviate.h"
 #include "broker/server/config/config_view.h"
-#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::server {
 
@@ -35,7 +35,7 @@ env::Task<void> LiveConfig::Publish(const metadata::MetadataUpdate& update) {
   auto config = MakeBrokerConfig(view.values());
   if (!config.ok()) {
     ++errors_;
-    log::Error("config",
+    log::LimitedError("config",
                "The dynamic broker settings conflict, so only the defaults for topics are applied: {}",
                Abbreviate(Message(config.status())));
     // The static defaults might delete records that the dynamic defaults keep.

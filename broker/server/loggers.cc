@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::server {
 namespace {
@@ -74,7 +74,8 @@ void ChangeLoggers(std::span<const ConfigChange> changes) {
     const NamedLevel* level = FindLevel(change.value.value_or(""));
     if (level == nullptr) continue;
     log::SetLevel(level->level);
-    log::Warning("server", "the log level is {} from now on, by a request of an administrator", level->name);
+    log::LimitedWarning("server", "the log level is {} from now on, by a request of an administrator",
+                        level->name);
   }
 }
 

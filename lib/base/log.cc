@@ -11,6 +11,9 @@
 namespace dohle::log {
 namespace {
 
+// Messages may quote a client, which must not be able to write megabytes with one request.
+constexpr size_t kMaxMessageBytes = 16 * 1024;
+
 std::atomic<Level> g_level{Level::kInfo};
 std::atomic<Form> g_form{Form::kText};
 std::atomic<bool> g_stderr{false};
@@ -61,6 +64,7 @@ Level CurrentLevel() { return g_level.load(std::memory_order_relaxed); }
 bool Enabled(Level level) { return level >= g_level.load(std::memory_order_relaxed); }
 
 void Write(Level level, std::string_view module, std::string_view message) {
+  message = message.substr(0, kMaxMessageBytes);
   spdlog::logger& logger = Logger();
   if (g_form.load(std::memory_order_relaxed) == Form::kJson) {
     // The time is put in by the pattern; JSON's own escaping keeps the event on one line.
@@ -74,7 +78,8 @@ void Write(Level level, std::string_view module, std::string_view message) {
   }
   std::string line = fmt::format("[{}] {}", module, message);
   for (char& c : line) {
-    if (c == '\n' || c == '\r') c = ' ';
+    // Control characters could start a new line or send commands to a terminal.
+    if (static_cast<unsigned char>(c) < ' ' || c == '\x7f') c = ' ';
   }
   logger.log(ToSpdlog(level), spdlog::string_view_t(line));
 }

@@ -4,7 +4,7 @@
 #include "broker/server/producer_id_allocator.h"
 #include "broker/server/request_context.h"
 #include "broker/server/services.h"
-#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 #include "lib/kafka/messages/init_producer_id_request.h"
 #include "lib/kafka/messages/init_producer_id_response.h"
 
@@ -16,8 +16,8 @@ env::Task<kafka::InitProducerIdResponse> InitProducerIdHandler::Handle(
   response.producer_epoch = -1;
   if (request.transactional_id) {
     // Transactions aren't served; the client is told so for good, not to try again.
-    log::Warning("server", "{} asked for a transactional producer ({}): transactions aren't served",
-                 context.connection.client_host, request.transactional_id->view());
+    log::LimitedWarning("server", "{} asked for a transactional producer ({}): transactions aren't served",
+                        context.connection.client_host, request.transactional_id->view());
     response.error_code = Code(kafka::ErrorCode::kInvalidRequest);
     co_return response;
   }

@@ -18,6 +18,7 @@
 #include "broker/storage/batch_validator.h"
 #include "lib/base/log.h"
 #include "lib/env/env.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/messages/produce_request.h"
 #include "lib/kafka/messages/produce_response.h"
@@ -180,7 +181,7 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
   replica::Appended& result = *appended;
   if (result.rejection != AppendRejection::kNone) {
     if (progress.MayExplainRejection()) {
-      log::Info("server", "records of {} for {} are refused: {}", context.connection.client_host,
+      log::LimitedInfo("server", "records of {} for {} are refused: {}", context.connection.client_host,
                 ToString(partition->name()), result.rejection_reason);
     }
     // Kafka doesn't tell the client its reason, but where the log begins.

@@ -1,6 +1,8 @@
 #include "lib/kafka/lag/lag_series.h"
 
 #include <algorithm>
+#include <bit>
+#include <cstdint>
 #include <limits>
 #include <string>
 
@@ -21,6 +23,48 @@ constexpr LagFamily kLagFamilies[] = {
      "The number of partitions whose lag is unknown or comes from an earlier measurement."},
     {LagSeries::kLeftOut, "dohle_cluster_lags_left_out",
      "The number of pairs of group and partition that exceed the limit on series."},
+};
+
+// Clients choose group ids, so the ids must not be able to make the metrics page arbitrarily large. Longer
+// ids get no series, and the labels of one family's series are limited in total.
+constexpr size_t kMaxGroupLabelBytes = 512;
+constexpr size_t kMaxLabelBytesPerFamily = size_t{16} << 20;
+// This estimates the bytes of a sample besides the values of its labels.
+constexpr size_t kSampleOverheadBytes = 64;
+
+// Returns whether `text` is valid UTF-8 (RFC 3629). Prometheus rejects a whole page for one invalid label.
+bool IsUtf8(std::string_view text) {
+  constexpr uint32_t kMinCodePoint[] = {0, 0, 0x80, 0x800, 0x10000};
+  while (!text.empty()) {
+    const auto first = static_cast<uint8_t>(text.front());
+    const auto ones = static_cast<size_t>(std::countl_one(first));
+    if (ones == 1 || ones > 4 || ones > text.size()) return false;
+    uint32_t code_point = first & (0x7fu >> ones);
+    for (size_t i = 1; i < ones; ++i) {
+      const auto next = static_cast<uint8_t>(text[i]);
+      if ((next & 0xc0) != 0x80) return false;
+      code_point = code_point << 6 | (next & 0x3fu);
+    }
+    const bool surrogate = code_point >= 0xd800 && code_point <= 0xdfff;
+    if (code_point < kMinCodePoint[ones] || code_point > 0x10ffff || surrogate) return false;
+    text.remove_prefix(std::max<size_t>(ones, 1));
+  }
+  return true;
+}
+
+// Decides which samples of one family fit on the page.
+class LabelBudget {
+ public:
+  // Returns whether `samples` more samples with these labels fit, and counts them if they do.
+  bool Take(std::string_view group, std::string_view topic, size_t samples) {
+    const size_t bytes = samples * (kSampleOverheadBytes + group.size() + topic.size());
+    if (group.size() > kMaxGroupLabelBytes || bytes > room_bytes_ || !IsUtf8(group)) return false;
+    room_bytes_ -= bytes;
+    return true;
+  }
+
+ private:
+  size_t room_bytes_ = kMaxLabelBytesPerFamily;
 };
 
 template <typename Number>
@@ -56,8 +100,10 @@ std::span<const LagFamily> LagFamilies() { return kLagFamilies; }
 void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels labels,
                   const SampleVisitor& visit) {
   const size_t common = labels.size();
+  LabelBudget group_labels;
   if (series == LagSeries::kMembers) {
     for (const GroupSize& group : snapshot.groups) {
+      if (!group_labels.Take(group.group, "", 1)) continue;
       labels.resize(common);
       labels.emplace_back("consumergroup", group.group);
       visit(labels, group.members);
@@ -66,12 +112,17 @@ void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels la
   }
   size_t room = kMaxPartitionSeries;
   size_t left_out = 0;
+  LabelBudget partition_labels;
   for (const TopicLag& lag : snapshot.lags) {
+    if (!group_labels.Take(lag.group, lag.topic, 1)) {
+      left_out += lag.partitions.size();
+      continue;
+    }
     labels.resize(common);
     labels.emplace_back("consumergroup", lag.group);
     labels.emplace_back("topic", lag.topic);
     if (const std::optional<double> value = TopicValue(lag, series)) visit(labels, *value);
-    if (lag.partitions.size() > room) {
+    if (lag.partitions.size() > room || !partition_labels.Take(lag.group, lag.topic, lag.partitions.size())) {
       left_out += lag.partitions.size();
       continue;
     }

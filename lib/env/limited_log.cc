@@ -1,0 +1,89 @@
+#include "lib/env/limited_log.h"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <mutex>
+
+#include "lib/env/executor.h"
+
+namespace dohle::log {
+namespace {
+
+struct Statement {
+  Level level;
+  std::string module;
+  RateLimit limit;
+  std::string last_message;
+};
+
+struct StatementTable {
+  std::mutex mutex;
+  std::map<std::string_view, Statement> by_format;
+};
+
+StatementTable& Statements() {
+  // The table is never destroyed, because threads may still log while the process exits.
+  static auto* const table = new StatementTable();
+  return *table;
+}
+
+void ReportIfDue(Statement& statement, env::MonotonicTime now) {
+  const int64_t suppressed = statement.limit.EndWindowIfDue(now);
+  if (suppressed == 0) return;
+  Write(statement.level, statement.module,
+        fmt::format("Suppressed {} more lines like this one: {}", suppressed, statement.last_message));
+}
+
+}  // namespace
+
+int64_t RateLimit::EndWindowIfDue(env::MonotonicTime now) {
+  // Time goes backwards when a process starts another simulation.
+  if (now >= window_start_ && now - window_start_ < kRateLimitWindow) return 0;
+  const int64_t lines = std::exchange(lines_, 0);
+  return lines > max_lines_ ? lines - max_lines_ : 0;
+}
+
+bool RateLimit::Admit(env::MonotonicTime now) {
+  if (lines_ == 0) window_start_ = now;
+  return ++lines_ <= max_lines_;
+}
+
+std::string Shorten(std::string_view message) {
+  if (message.size() <= kMaxLimitedMessageBytes) return std::string(message);
+  constexpr size_t kKeptBytes = kMaxLimitedMessageBytes / 2;
+  return fmt::format("{}[{} bytes omitted]{}", message.substr(0, kKeptBytes), message.size() - 2 * kKeptBytes,
+                     message.substr(message.size() - kKeptBytes));
+}
+
+void ReportSuppressedLines(env::MonotonicTime now) {
+  StatementTable& table = Statements();
+  const std::lock_guard<std::mutex> lock(table.mutex);
+  for (auto& [format, statement] : table.by_format) ReportIfDue(statement, now);
+}
+
+void WriteLimited(Level level, std::string_view module, fmt::string_view format, fmt::format_args args) {
+  if (!Enabled(level)) return;
+  const env::Executor* executor = env::Executor::Current();
+  if (executor == nullptr || Enabled(Level::kDebug)) {
+    Write(level, module, Shorten(fmt::vformat(format, args)));
+    return;
+  }
+  StatementTable& table = Statements();
+  const std::lock_guard<std::mutex> lock(table.mutex);
+  // Reading the clock under the lock keeps the times of different threads in order.
+  const env::MonotonicTime now = executor->clock().Now();
+  const std::string_view key(format.data(), format.size());
+  auto found = table.by_format.find(key);
+  if (found == table.by_format.end()) {
+    const RateLimit limit(level == Level::kInfo ? kMaxInfoLinesPerWindow : kMaxWarningLinesPerWindow);
+    found = table.by_format.emplace(key, Statement{level, std::string(module), limit, ""}).first;
+  }
+  Statement& statement = found->second;
+  ReportIfDue(statement, now);
+  if (!statement.limit.Admit(now)) return;
+  statement.last_message = Shorten(fmt::vformat(format, args));
+  Write(level, module, statement.last_message);
+}
+
+}  // namespace dohle::log
