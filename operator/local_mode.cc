@@ -97,7 +97,7 @@ env::Task<Status> LocalMode::Start() {
   if (!p.options.broker_image.empty()) options.resources.broker_image = p.options.broker_image;
   options.resources.addressing = resources::Addressing::kPodIp;
   k8s::Client* store = p.store.get();
-  options.routes.push_back({"/objects", [store] { return AllObjects(store); }});
+  options.routes.push_back({"/objects", [store] { return AllObjects(store); }, http::RouteCost::kExpensive});
   p.controllers = std::make_unique<Operator>(p.env, *p.store, std::move(options));
   DOHLE_CO_RETURN_IF_ERROR(co_await p.controllers->Start());
   DOHLE_CO_RETURN_IF_ERROR(p.env.file_system.WriteWhole(HttpAddressFile(p.options.data_directory),

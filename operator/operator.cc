@@ -284,7 +284,8 @@ env::Task<Status> Operator::Start() {
   std::vector<http::HttpRoute> routes = p.options.routes;
   routes.push_back({"/healthz", []() -> env::Task<http::HttpResponse> { co_return Text(200, "alive\n"); }});
   routes.push_back({"/readyz", [this]() -> env::Task<http::HttpResponse> { return Readiness(); }});
-  routes.push_back({"/metrics", [this]() -> env::Task<http::HttpResponse> { return Metrics(); }});
+  routes.push_back({"/metrics", [this]() -> env::Task<http::HttpResponse> { return Metrics(); },
+                    http::RouteCost::kExpensive});
   auto http = http::HttpServer::Listen(p.env, p.options.http, std::move(routes));
   if (!http.ok()) co_return http.status();
   p.http = std::move(*http);

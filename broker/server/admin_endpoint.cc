@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <utility>
+#include <vector>
 
 namespace dohle::server {
 namespace {
@@ -20,15 +21,15 @@ env::Task<http::HttpResponse> Say(std::string line) { co_return Text(200, std::m
 }  // namespace
 
 StatusOr<std::unique_ptr<AdminEndpoint>> AdminEndpoint::Listen(env::Env& env, const env::Endpoint& endpoint,
-                                                               std::string version) {
+                                                               std::string version, http::HttpLimits limits) {
   std::unique_ptr<AdminEndpoint> made(new AdminEndpoint());
   AdminEndpoint* self = made.get();
   std::vector<http::HttpRoute> routes;
-  routes.push_back({"/metrics", [self] { return self->Metrics(); }});
+  routes.push_back({"/metrics", [self] { return self->Metrics(); }, http::RouteCost::kExpensive});
   routes.push_back({"/healthz", [] { return Alive(); }});
   routes.push_back({"/readyz", [self] { return self->Readiness(); }});
   routes.push_back({"/version", [line = std::move(version) + "\n"] { return Say(line); }});
-  auto http = http::HttpServer::Listen(env, endpoint, std::move(routes));
+  auto http = http::HttpServer::Listen(env, endpoint, std::move(routes), limits);
   if (!http.ok()) {
     return MakeStatus(
         http.status().code(),
@@ -64,29 +65,8 @@ env::Task<http::HttpResponse> AdminEndpoint::Metrics() {
   if (!ready_) co_return Text(503, "the broker doesn't serve: it starts or stops\n");
   http::HttpResponse response;
   response.content_type = http::kMetricsContentType;
-  response.body = co_await Scrape();
+  response.body = co_await scraper_.load()->Scrape();
   co_return response;
-}
-
-env::Task<std::string> AdminEndpoint::Scrape() {
-  for (;;) {
-    std::shared_ptr<env::OneShot<bool>> turn;
-    {
-      const std::lock_guard<std::mutex> lock(mutex_);
-      if (!std::exchange(scraping_, true)) break;
-      turn = waiting_.emplace_back(std::make_shared<env::OneShot<bool>>());
-    }
-    co_await turn->WaitForever();
-  }
-  std::string text = co_await scraper_.load()->Scrape();
-  std::vector<std::shared_ptr<env::OneShot<bool>>> waiting;
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    scraping_ = false;
-    waiting.swap(waiting_);
-  }
-  for (const auto& turn : waiting) turn->Set(true);
-  co_return text;
 }
 
 }  // namespace dohle::server

@@ -1,5 +1,5 @@
 dohle_library(http
-  SRCS http_client.cc http_server.cc http_request.cc
+  SRCS connection_table.cc http_client.cc http_server.cc http_request.cc
   DEPS env)
 
 dohle_test(http_test

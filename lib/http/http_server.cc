@@ -3,61 +3,25 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <mutex>
 #include <utility>
 
 #include "lib/env/deadline.h"
+#include "lib/env/sleep.h"
+#include "lib/http/connection_table.h"
 #include "lib/http/http_request.h"
 
 namespace dohle::http {
 namespace {
 
-// A connection, as others may close it: on its executor, where `connection` is null once it is gone.
-struct Visitor {
-  explicit Visitor(env::Connection& c) : executor(c.executor()), connection(&c) {}
-  env::Executor& executor;
-  env::Connection* connection;
-};
-
-// Who waits for a request to come or to be whole, the longest first. Any thread.
-class WaitingVisitors {
- public:
-  void Add(std::shared_ptr<Visitor> visitor) {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    visitors_.push_back(std::move(visitor));
-  }
-  void Remove(const std::shared_ptr<Visitor>& visitor) {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    std::erase(visitors_, visitor);
-  }
-  // Whether there was one.
-  bool CloseFirst() {
-    std::shared_ptr<Visitor> first;
-    {
-      const std::lock_guard<std::mutex> lock(mutex_);
-      if (visitors_.empty()) return false;
-      first = std::move(visitors_.front());
-      visitors_.erase(visitors_.begin());
-    }
-    first->executor.Post([first] {
-      if (first->connection != nullptr) first->connection->Close();
-    });
-    return true;
-  }
-
- private:
-  std::mutex mutex_;
-  std::vector<std::shared_ptr<Visitor>> visitors_;
-};
+constexpr absl::Duration kMaxRenderPause = absl::Milliseconds(500);
+// Without a limit, the kernel buffers megabytes for each client that does not read.
+constexpr int kSendBufferBytes = 128 * 1024;
 
 }  // namespace
 
 struct HttpServer::Shared {
-  std::vector<HttpRoute> routes;
-  HttpLimits limits;
-  std::atomic<bool> stopping{false};
-  std::atomic<int> connections{0};
-  WaitingVisitors waiting;
+  Shared(std::vector<HttpRoute> all_routes, const HttpLimits& http_limits)
+      : routes(std::move(all_routes)), limits(http_limits), connections(http_limits) {}
 
   const HttpRoute* Find(std::string_view path) const {
     for (const HttpRoute& route : routes) {
@@ -65,6 +29,23 @@ struct HttpServer::Shared {
     }
     return nullptr;
   }
+
+  // Renders pages of an expensive route for as long as requests wait for one.
+  static env::Task<void> Render(std::shared_ptr<Shared> shared, const HttpRoute* route,
+                                const env::Clock* clock) {
+    while (shared->connections.BeginRendering(route)) {
+      const env::MonotonicTime began = clock->Now();
+      HttpResponse page = co_await route->handler();
+      shared->connections.Deliver(route, std::move(page));
+      // The pause leaves at least half of the time to other work during a flood of scrapes.
+      co_await env::Sleep(std::min(clock->Now() - began, kMaxRenderPause));
+    }
+  }
+
+  const std::vector<HttpRoute> routes;
+  const HttpLimits limits;
+  std::atomic<bool> stopping{false};
+  ConnectionTable connections;
 };
 
 namespace {
@@ -150,9 +131,7 @@ void HttpServer::Stop() {
 
 StatusOr<std::unique_ptr<HttpServer>> HttpServer::Listen(env::Env& env, const env::Endpoint& endpoint,
                                                          std::vector<HttpRoute> routes, HttpLimits limits) {
-  auto shared = std::make_shared<Shared>();
-  shared->routes = std::move(routes);
-  shared->limits = limits;
+  auto shared = std::make_shared<Shared>(std::move(routes), limits);
   std::unique_ptr<HttpServer> server(new HttpServer(shared));
   DOHLE_ASSIGN_OR_RETURN(
       server->listener_,
@@ -165,34 +144,21 @@ StatusOr<std::unique_ptr<HttpServer>> HttpServer::Listen(env::Env& env, const en
 
 env::Task<void> HttpServer::Serve(std::shared_ptr<Shared> shared,
                                   std::unique_ptr<env::Connection> connection) {
-  struct Visit {
-    Visit(Shared& s, env::Connection& c)
-        : shared(s), before(s.connections.fetch_add(1)), visitor(std::make_shared<Visitor>(c)) {}
-    ~Visit() {
-      visitor->connection = nullptr;
-      shared.waiting.Remove(visitor);
-      shared.connections.fetch_sub(1);
-    }
-    Shared& shared;
-    const int before;
-    const std::shared_ptr<Visitor> visitor;
-  };
-  const Visit visit(*shared, *connection);
-  // Whoever keeps connections without a use for them may not keep the kubelet's probe out.
-  if (visit.before >= shared->limits.connections && !shared->waiting.CloseFirst()) co_return;
+  ConnectionTable::Slot slot(shared->connections, *connection);
+  if (shared->limits.connections <= 0) co_return;
+  connection->SetBufferBytes(kSendBufferBytes, -1);
 
   std::string received;
   bool keep_alive = true;
-  while (keep_alive) {
-    shared->waiting.Add(visit.visitor);
+  while (keep_alive && !connection->closed()) {
     const HttpParse parse = co_await ReadRequest(*connection, received, shared->limits);
-    shared->waiting.Remove(visit.visitor);
     if (parse.kind == HttpParse::Kind::kIncomplete) co_return;
     received.erase(0, parse.bytes);
     const env::Deadline deadline(*connection, shared->limits.response_timeout);
     const HttpRequest& request = parse.request;
     const HttpRoute* route = shared->Find(request.path);
     HttpResponse response;
+    ConnectionTable::Page page;
     if (parse.kind == HttpParse::Kind::kTooLarge) {
       response = Plain(431, "the request is larger than 8 KiB\n");
     } else if (parse.kind == HttpParse::Kind::kBad) {
@@ -203,14 +169,25 @@ env::Task<void> HttpServer::Serve(std::shared_ptr<Shared> shared,
       response = Plain(413, "requests have no body here\n");
     } else if (route == nullptr) {
       response = Plain(404, "no such page\n");
-    } else {
+    } else if (route->cost == RouteCost::kCheap) {
       response = co_await route->handler();
+    } else {
+      const ConnectionTable::Ticket ticket = slot.RequestPage(route);
+      env::Executor& executor = connection->executor();
+      if (ticket.must_render) env::Spawn(executor, Shared::Render(shared, route, &executor.clock()));
+      co_await ticket.ready->WaitForever();
+      page = slot.page();
+      if (page == nullptr) co_return;
     }
     keep_alive = parse.kind == HttpParse::Kind::kDone && request.keep_alive && !request.has_body &&
                  !shared->stopping.load();
     const bool with_body = request.method != "HEAD";
-    const Status written = co_await WriteResponse(*connection, response, with_body, keep_alive);
+    const HttpResponse& sent = page != nullptr ? *page : response;
+    const Status written = co_await WriteResponse(*connection, sent, with_body, keep_alive);
     if (!written.ok()) co_return;
+    if (page != nullptr) slot.ReleasePage();
+    // A client that pipelines requests must not keep the event loop to itself.
+    if (keep_alive) co_await env::Sleep(absl::ZeroDuration());
   }
 }
 

@@ -3,9 +3,13 @@
 //
 //   std::vector<HttpRoute> routes{{"/readyz", [&] { return Readiness(server); }}};   // a coroutine function
 //   auto server = HttpServer::Listen(env, {"0.0.0.0", 9404}, std::move(routes));
+//
+// No client can keep a health probe out. A new connection is always admitted, and the work and the memory for
+// expensive pages do not grow with the number of clients.
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
@@ -29,17 +33,29 @@ inline constexpr std::string_view kMetricsContentType = "text/plain; version=0.0
 // object goes. What it refers to outlives the environment's Stop.
 using HttpHandler = std::function<env::Task<HttpResponse>()>;
 
+enum class RouteCost {
+  // The handler is called once for each request.
+  kCheap,
+  // The page is large or slow to render. The handler is never called concurrently, and all requests that
+  // arrive before a call share its page. The handler runs on the executor of one of those requests.
+  kExpensive,
+};
+
 struct HttpRoute {
   std::string path;  // exactly
   HttpHandler handler;
+  RouteCost cost = RouteCost::kCheap;
 };
 
 // The limits that a client meets.
 struct HttpLimits {
-  int connections = 64;                                 // a further one takes the place of the most idle one
+  int connections = 256;                                // A further connection replaces the oldest one.
   absl::Duration request_timeout = absl::Seconds(10);   // from a request's first byte to its end
   absl::Duration idle_timeout = absl::Seconds(120);     // between requests; scrapes come every 15 to 60 s
   absl::Duration response_timeout = absl::Seconds(60);  // to handle and to send
+  // If the expensive pages that are being sent take more memory, the readers of the oldest pages are closed.
+  // The two newest pages are always kept.
+  size_t unsent_page_bytes = size_t{32} << 20;
 };
 
 class HttpServer {

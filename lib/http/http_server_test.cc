@@ -5,8 +5,13 @@
 
 #include <chrono>
 #include <future>
+#include <memory>
+#include <string>
+#include <vector>
 
 #include "lib/env/posix/posix_env.h"
+#include "lib/env/sim/sim_world.h"
+#include "lib/env/sleep.h"
 #include "lib/http/testing/exchange.h"
 
 namespace dohle::http {
@@ -150,6 +155,82 @@ TEST_F(HttpServerTest, AcceptsNothingAfterStop) {
   Serve();
   server_->Stop();
   EXPECT_EQ(Ask("GET /readyz HTTP/1.1\r\n\r\n"), "");
+}
+
+// Serves a page of 1 MB to clients that never read it, in simulated time.
+class HostileHttpClientsTest : public ::testing::Test {
+ protected:
+  HostileHttpClientsTest() {
+    std::vector<HttpRoute> routes;
+    routes.push_back({"/healthz", [] { return Page(200, "alive\n"); }});
+    routes.push_back({"/metrics", [this] { return RenderSlowly(); }, RouteCost::kExpensive});
+    HttpLimits limits;
+    limits.connections = 8;
+    limits.unsent_page_bytes = 3'500'000;
+    server_ = HttpServer::Listen(host_.env(), {"", 9404}, std::move(routes), limits).value();
+  }
+  ~HostileHttpClientsTest() override {
+    host_.Crash(env::SimNode::Death::kProcess);
+    clients_.Crash(env::SimNode::Death::kProcess);
+  }
+
+  env::Task<HttpResponse> RenderSlowly() {
+    ++renders_;
+    co_await env::Sleep(absl::Seconds(1));
+    co_return co_await Page(200, std::string(1'000'000, 'm'));
+  }
+  env::Task<void> SendAndKeep(std::string request) {
+    env::Env& env = clients_.env();
+    const env::Endpoint endpoint{"host", 9404};
+    auto stream = co_await env.transport.Connect(*env.executors.front(), endpoint, absl::Seconds(1));
+    (void)co_await env::WriteAll(**stream, request);
+    streams_.push_back(*std::move(stream));
+  }
+  void Send(std::string request, absl::Duration wait) {
+    env::Spawn(*clients_.env().executors.front(), SendAndKeep(std::move(request)));
+    world_.RunFor(wait);
+  }
+  // Returns everything that the server sends on a connection within a second.
+  std::string Drain(env::Connection& stream) {
+    std::string received;
+    char buffer[4096];
+    for (int round = 0; round < 100; ++round) {
+      for (;;) {
+        const env::IoResult got = stream.TryRead(buffer, sizeof(buffer));
+        if (got.kind != env::IoResult::Kind::kDone) break;
+        received.append(buffer, got.bytes);
+      }
+      world_.RunFor(absl::Milliseconds(10));
+    }
+    return received;
+  }
+
+  env::SimWorld world_{1};
+  env::SimNode& host_ = world_.AddNode("host");
+  env::SimNode& clients_ = world_.AddNode("clients");
+  int renders_ = 0;
+  std::unique_ptr<HttpServer> server_;
+  std::vector<std::unique_ptr<env::Connection>> streams_;
+};
+
+TEST_F(HostileHttpClientsTest, AProbeSucceedsWhateverOtherConnectionsDo) {
+  for (const char* request : {"", "GET /hea", "GET /metrics HTTP/1.1\r\n\r\n"}) {
+    for (int i = 0; i < 30; ++i) Send(request, absl::Milliseconds(100));
+    Send("GET /healthz HTTP/1.1\r\n\r\n", absl::Milliseconds(100));
+    EXPECT_THAT(Drain(*streams_.back()), EndsWith("alive\n")) << request;
+  }
+}
+
+TEST_F(HostileHttpClientsTest, ConcurrentScrapesShareAPage) {
+  for (int i = 0; i < 8; ++i) Send("GET /metrics HTTP/1.1\r\n\r\n", absl::Milliseconds(50));
+  world_.RunFor(absl::Seconds(5));
+  EXPECT_EQ(renders_, 2) << "The first rendering started before the other requests.";
+  for (const auto& stream : streams_) EXPECT_GT(Drain(*stream).size(), 1'000'000u);
+}
+
+TEST_F(HostileHttpClientsTest, ReadersOfOldPagesAreClosed) {
+  for (int i = 0; i < 5; ++i) Send("GET /metrics HTTP/1.1\r\n\r\n", absl::Seconds(2));
+  for (size_t i = 0; i < 5; ++i) EXPECT_EQ(Drain(*streams_[i]).size() > 1'000'000u, i >= 2) << i;
 }
 
 }  // namespace

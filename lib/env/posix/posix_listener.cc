@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 
+#include <atomic>
 #include <cerrno>
 #include <mutex>
 #include <utility>
@@ -15,6 +16,10 @@ namespace dohle::env {
 namespace {
 
 constexpr int kAcceptsPerTurn = 64;
+// The owner of the listener can only limit the connections that it has seen. Accepting pauses while this many
+// are on their way to it, so that a busy event loop does not let a flood use up the file descriptors.
+constexpr int kMaxUndelivered = 32;
+const absl::Duration kBacklogPause = absl::Milliseconds(1);
 const absl::Duration kPause = absl::Milliseconds(100);
 const absl::Duration kBetweenWarnings = absl::Seconds(30);
 
@@ -81,6 +86,7 @@ class PosixListener::Acceptor final : public std::enable_shared_from_this<Accept
 
   void AcceptSome() {
     for (int i = 0; i < kAcceptsPerTurn; ++i) {
+      if (undelivered_.load() >= kMaxUndelivered) return Pause(kBacklogPause);
       SocketAddress peer;
       peer.length = sizeof(peer.storage);
       UniqueFd fd;
@@ -109,12 +115,16 @@ class PosixListener::Acceptor final : public std::enable_shared_from_this<Accept
                    Message(ErrnoStatus(error, "accept connections on", ToString(local_))),
                    absl::ToInt64Milliseconds(kPause));
     }
-    paused_ = true;
-    home().RunAfter(kPause, [self = shared_from_this()] {
+    Pause(kPause);
+    return false;
+  }
+
+  void Pause(absl::Duration duration) {
+    if (std::exchange(paused_, true)) return;
+    home().RunAfter(duration, [self = shared_from_this()] {
       self->paused_ = false;
       self->AcceptSome();
     });
-    return false;
   }
 
   void Deal(UniqueFd fd, Endpoint peer) {
@@ -122,8 +132,10 @@ class PosixListener::Acceptor final : public std::enable_shared_from_this<Accept
     SetKeepAlive(fd.get());
     Place place(LeastLoaded());
     EventLoop& loop = *place.loop();
+    ++undelivered_;
     loop.Post([self = shared_from_this(), fd = std::move(fd), peer = std::move(peer),
                place = std::move(place)]() mutable {
+      --self->undelivered_;
       if (self->stopped()) return;
       auto connection = std::make_unique<PosixConnection>(place.TakeOver(), std::move(fd), std::move(peer));
       if (!connection->closed()) self->handler_(std::move(connection));
@@ -149,6 +161,7 @@ class PosixListener::Acceptor final : public std::enable_shared_from_this<Accept
   const Endpoint local_;
   const std::vector<EventLoop*> loops_;
   const AcceptHandler handler_;
+  std::atomic<int> undelivered_{0};
 
   std::mutex mutex_;  // held over accept4, so that nothing is accepted once Stop has returned
   bool stopped_ = false;
