@@ -6,6 +6,7 @@
 
 #include "broker/controller/controller.h"
 #include "broker/coordinator/group_coordinator.h"
+#include "broker/descriptor_shares.h"
 #include "broker/first_format.h"
 #include "broker/listeners.h"
 #include "broker/metadata/endpoint_of.h"
@@ -154,9 +155,12 @@ Broker::~Broker() = default;
 Status Broker::Parts::ListenForAdmin() {
   const server::DohleConfig& own = config().dohle;
   if (own.metrics_port < 0) return OkStatus();
+  http::HttpLimits limits;
+  limits.connections =
+      static_cast<int>(std::min<int64_t>(limits.connections, ShareDescriptors(env.file_system).http));
   DOHLE_ASSIGN_OR_RETURN(
       admin, server::AdminEndpoint::Listen(env, {own.metrics_host, static_cast<uint16_t>(own.metrics_port)},
-                                           kVersion));
+                                           kVersion, limits));
   return OkStatus();
 }
 

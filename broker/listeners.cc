@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/descriptor_shares.h"
 #include "broker/first_format.h"
 #include "broker/part_options.h"
 #include "broker/server/handlers/all.h"
@@ -35,11 +36,21 @@ Listeners::Listeners(env::Env& env, const server::LiveConfig& config, const serv
 
 Listeners::~Listeners() = default;
 
-Status Listeners::Bind(const std::vector<server::ListenerConfig>& listeners,
+Status Listeners::Bind(const std::vector<server::ListenerConfig>& listeners, ListenerRole role,
                        std::unique_ptr<server::KafkaServer>* server) {
   if (listeners.empty()) return OkStatus();
   server::KafkaServerOptions options = ToServerOptions(config_, listeners);
   options.metrics = &metrics_;
+  options.role = role;
+  const DescriptorShares shares = ShareDescriptors(env_.file_system);
+  if (role == ListenerRole::kController) {
+    options.max_descriptors = shares.controller_listeners;
+    options.memory_budget_bytes = server::kNodeMemoryBudgetBytes;
+  } else {
+    options.max_descriptors = shares.broker_listeners;
+    const int64_t configured_bytes = config_.values.Int("queued.max.request.bytes");
+    if (configured_bytes > 0) options.memory_budget_bytes = configured_bytes;
+  }
   options.connection_limits = [this, &listeners] {
     const std::shared_ptr<const server::LoadedConfig> now = live_config_.Current();
     return ToConnectionLimits(now->config, listeners);
@@ -48,8 +59,12 @@ Status Listeners::Bind(const std::vector<server::ListenerConfig>& listeners,
   return (*server)->Start();
 }
 
-Status Listeners::BindControllers() { return Bind(config_.config.listeners.controller, &controllers_); }
-Status Listeners::BindBrokers() { return Bind(config_.config.listeners.broker, &brokers_); }
+Status Listeners::BindControllers() {
+  return Bind(config_.config.listeners.controller, ListenerRole::kController, &controllers_);
+}
+Status Listeners::BindBrokers() {
+  return Bind(config_.config.listeners.broker, ListenerRole::kBroker, &brokers_);
+}
 
 void Listeners::ServeControllers(server::Services& services) {
   if (controllers_ != nullptr) controllers_->Serve(services, controller_apis_);

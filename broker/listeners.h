@@ -42,7 +42,7 @@ class Listeners {
   std::vector<const server::KafkaServer*> servers() const;
 
  private:
-  Status Bind(const std::vector<server::ListenerConfig>& listeners,
+  Status Bind(const std::vector<server::ListenerConfig>& listeners, server::ListenerRole role,
               std::unique_ptr<server::KafkaServer>* server);
   std::vector<metadata::ListenerEndpoint> Advertised(const std::vector<server::ListenerConfig>& listeners,
                                                      const server::KafkaServer* server) const;

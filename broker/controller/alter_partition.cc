@@ -155,7 +155,7 @@ class PartitionAlteration {
     if (refusal.code != ErrorCode::kNone) {
       if (++refusals_ <= kMaxLoggedRefusals) {
         log::LimitedInfo("controller", "refused AlterPartition of broker {} for {}-{}: {}", broker_.value(),
-                  topic.name, data.partition_index, refusal.why);
+                         topic.name, data.partition_index, refusal.why);
       }
       result.error_code = kafka::ToCode(refusal.code);
       return result;

@@ -113,29 +113,34 @@ ShardDriver& GroupCoordinator::ShardFor(std::string_view group_id) const {
 
 env::Task<kafka::JoinGroupResponse> GroupCoordinator::JoinGroup(RequestOrigin origin,
                                                                 const kafka::JoinGroupRequest& request,
-                                                                int16_t version) {
+                                                                int16_t version,
+                                                                std::function<void()> on_consumed) {
   if (request.group_id.empty()) co_return JoinError(request.member_id, ErrorCode::kInvalidGroupId);
   if (request.session_timeout_ms < config_.group_min_session_timeout_ms ||
       request.session_timeout_ms > config_.group_max_session_timeout_ms) {
     co_return JoinError(request.member_id, ErrorCode::kInvalidSessionTimeout);
   }
-  ShardDriver::Operation operation = [&origin, &request, version](GroupShard& shard, RequestId id,
-                                                                  Instant now) {
-    return shard.Join({id, version, origin.client_id, origin.client_host}, request, now);
+  ShardDriver::Operation operation = [&, version](GroupShard& shard, RequestId id, Instant now) {
+    Effects effects = shard.Join({id, version, origin.client_id, origin.client_host}, request, now);
+    if (on_consumed) on_consumed();
+    return effects;
   };
   ShardDriver::Answer answer = co_await ShardFor(request.group_id).AskToWrite(std::move(operation));
   co_return Unwrap(std::move(answer), kafka::JoinGroupResponse());
 }
 
 env::Task<kafka::SyncGroupResponse> GroupCoordinator::SyncGroup(const kafka::SyncGroupRequest& request,
-                                                                int16_t version) {
+                                                                int16_t version,
+                                                                std::function<void()> on_consumed) {
   // KIP-559: from version 5 on a member says what it takes its group for.
   if (version >= 5 && (!request.protocol_type || !request.protocol_name)) {
     co_return SyncError(ErrorCode::kInconsistentGroupProtocol);
   }
   if (request.group_id.empty()) co_return SyncError(ErrorCode::kInvalidGroupId);
-  ShardDriver::Operation operation = [&request, version](GroupShard& shard, RequestId id, Instant now) {
-    return shard.Sync({id, version, {}, {}}, request, now);
+  ShardDriver::Operation operation = [&, version](GroupShard& shard, RequestId id, Instant now) {
+    Effects effects = shard.Sync({id, version, {}, {}}, request, now);
+    if (on_consumed) on_consumed();
+    return effects;
   };
   ShardDriver::Answer answer = co_await ShardFor(request.group_id).AskToWrite(std::move(operation));
   co_return Unwrap(std::move(answer), kafka::SyncGroupResponse());

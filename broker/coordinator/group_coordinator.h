@@ -97,9 +97,13 @@ class GroupCoordinator {
   PartitionIndex PartitionFor(std::string_view group_id) const;
 
   // Authorisation of groups is the caller's; that of topics is asked for by `may_read`.
+  //
+  // JoinGroup and SyncGroup call `on_consumed`, if it is set, before they wait for other members. They do not
+  // use `origin` and `request` afterwards, so the caller may free them.
   env::Task<kafka::JoinGroupResponse> JoinGroup(RequestOrigin origin, const kafka::JoinGroupRequest& request,
-                                                int16_t version);
-  env::Task<kafka::SyncGroupResponse> SyncGroup(const kafka::SyncGroupRequest& request, int16_t version);
+                                                int16_t version, std::function<void()> on_consumed = nullptr);
+  env::Task<kafka::SyncGroupResponse> SyncGroup(const kafka::SyncGroupRequest& request, int16_t version,
+                                                std::function<void()> on_consumed = nullptr);
   env::Task<kafka::HeartbeatResponse> Heartbeat(const kafka::HeartbeatRequest& request, int16_t version);
   env::Task<kafka::LeaveGroupResponse> LeaveGroup(const kafka::LeaveGroupRequest& request, int16_t version);
   env::Task<kafka::OffsetCommitResponse> OffsetCommit(const kafka::OffsetCommitRequest& request,

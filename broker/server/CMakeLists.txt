@@ -4,12 +4,13 @@ add_subdirectory(handlers)
 
 # Connections and dispatch: everything but the APIs themselves.
 dohle_library(broker_connections
-  SRCS client_connection.cc connection_quotas.cc connection_rate.cc dispatcher.cc error_mapping.cc fetch_session.cc
-       fetch_session_use.cc frame_reader.cc kafka_server.cc memory_budget.cc request_context.cc
+  SRCS client_connection.cc connection_quotas.cc connection_rate.cc dispatcher.cc error_mapping.cc eviction_policy.cc
+       fetch_session.cc fetch_session_use.cc frame_reader.cc kafka_server.cc memory_account.cc memory_budget.cc request_context.cc
   DEPS kafka env broker_metrics broker_replica)
 
 dohle_test(broker_connections_test
-  SRCS client_connection_test.cc connection_rate_test.cc fetch_session_test.cc frame_reader_test.cc kafka_server_test.cc memory_budget_test.cc
+  SRCS client_connection_test.cc connection_rate_test.cc eviction_policy_test.cc fetch_session_test.cc frame_reader_test.cc
+       kafka_server_test.cc memory_budget_test.cc
   DEPS broker_connections env_posix env_sim)
 
 # What stands behind the handlers.

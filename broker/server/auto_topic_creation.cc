@@ -67,8 +67,8 @@ env::Task<StringMap<kafka::ErrorCode>> CreateTopicsAutomatically(Services& servi
     // One line is enough, because the topics of a request usually fail for the same reason.
     if (failed.empty()) {
       log::LimitedWarning("server", "topic {} can't be created automatically: {} {}", result.name.view(),
-                   kafka::Name(error),
-                   result.error_message ? result.error_message->view() : std::string_view());
+                          kafka::Name(error),
+                          result.error_message ? result.error_message->view() : std::string_view());
     }
     failed.emplace(std::string(result.name.view()), error);
   }

@@ -265,14 +265,19 @@ env::Task<ServerSample> BrokerMetricsSource::CollectServer() {
   sample.metadata_version = image_->features.metadata_version();
   sample.network_idle_ratio = sample.handler_idle_ratio = idle_ratio_;
   for (const KafkaServer* server : servers_) {
-    sample.memory_used_bytes += static_cast<int64_t>(server->request_bytes_in_memory());
+    for (MemoryPoolSample& pool : server->MemoryPools()) {
+      sample.memory_used_bytes += pool.used_bytes;
+      sample.memory_available_bytes += std::max<int64_t>(0, pool.limit_bytes - pool.used_bytes);
+      sample.memory_pools.push_back(std::move(pool));
+    }
     sample.request_queue_size += server->requests_waiting();
     sample.response_queue_size += server->answers_waiting();
     for (KafkaServer::Count& count : server->ConnectionCounts()) {
       sample.listeners.push_back({std::move(count.listener), count.executor, count.connections});
     }
   }
-  sample.memory_available_bytes = static_cast<int64_t>(kMostRequestBytes) - sample.memory_used_bytes;
+  sample.memory_pools.push_back(
+      {"fetch_sessions", services_.fetch_sessions.used_bytes(), kMaxFetchSessionsBytes});
   const auto sessions = co_await services_.fetch_sessions.All();
   sample.fetch_sessions = static_cast<int64_t>(sessions.size());
   for (const auto& session : sessions) {

@@ -7,13 +7,19 @@
 #include <utility>
 
 #include "broker/server/limits.h"
-#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 
 namespace dohle::server {
 namespace {
 
 constexpr size_t kSizeBytes = 4;  // before each request
+
+using Wait = MemoryAccount::Wait;
+
+size_t MemoryOf(const kafka::EncodedMessage& message) {
+  return message.bytes.capacity() + message.splices.capacity() * sizeof(kafka::Splice);
+}
 
 int64_t Us(env::MonotonicTime from, env::MonotonicTime to) {
   return (to.nanoseconds() - from.nanoseconds()) / 1000;
@@ -39,35 +45,137 @@ struct Sent {
 
 }  // namespace
 
-ClientConnection::ClientConnection(std::unique_ptr<env::Connection> stream, const Dispatcher& dispatcher,
-                                   Services& services, MemoryBudget& budget, const Options& options)
+ClientConnection::ClientConnection(std::unique_ptr<env::Connection> stream, std::string received,
+                                   const Dispatcher& dispatcher, Services& services, const Options& options)
     : stream_(std::move(stream)),
       dispatcher_(dispatcher),
       services_(services),
-      max_frame_bytes_(options.max_frame_bytes),
+      max_idle_time_(options.max_idle_time < absl::ZeroDuration() ? absl::InfiniteDuration()
+                                                                  : options.max_idle_time),
       metrics_(*options.metrics),
       answers_waiting_(*options.answers_waiting),
-      frames_(*stream_, max_frame_bytes_, budget) {
+      memory_(options.budget, stream_->peer().host, stream_->executor()),
+      frames_(*stream_, options.max_frame_bytes, memory_, std::move(received)) {
   info_.client_host = stream_->peer().host;
   info_.client_address = "/" + info_.client_host;
   info_.listener_name = options.listener_name;
+  info_.memory = &memory_;
+  info_.mark_as_node = [this, budget = options.node_budget] {
+    is_node_ = true;
+    memory_.MoveTo(budget);
+  };
   last_active_ = stream_->executor().clock().Now();
   metrics_.connections_created.Increment();
 }
 
 void ClientConnection::Start(std::function<void()> on_end) {
   on_end_ = std::move(on_end);
+  memory_.OnReclaim([weak = weak_from_this()](bool urgent) {
+    if (const auto self = weak.lock()) self->Reclaim(urgent);
+  });
   env::Spawn(stream_->executor(), Serve(shared_from_this()));
 }
 
-void ClientConnection::Close() {
+void ClientConnection::Close(CloseReason reason) {
+  if (std::exchange(info_.closed, true)) return;
+  metrics_.CountClose(reason);
   stream_->Close();
+  memory_.EndRequest();
+  EndLongPolls();
+  for (const auto& exchange : exchanges_) DiscardAnswer(*exchange);
   WakeReader();
+}
+
+void ClientConnection::CloseAfterReadError(const Status& error) {
+  // Each cause has its own log statement, so that a flood of one does not hide the other.
+  if (absl::IsUnimplemented(error)) {
+    log::LimitedWarning("server", "Closing the connection from {} to listener {}. {}",
+                        ToString(stream_->peer()), info_.listener_name, Message(error));
+    Close(CloseReason::kWrongProtocol);
+  } else if (absl::IsInvalidArgument(error)) {
+    log::LimitedWarning("server", "Closing the connection from {}. {}", ToString(stream_->peer()),
+                        Message(error));
+    Close(CloseReason::kInvalidRequest);
+  } else {
+    Close(CloseReason::kClient);
+  }
+}
+
+void ClientConnection::CloseForMemory() {
+  if (info_.closed) return;
+  log::LimitedWarning("server",
+                      "Closing the connection from {}. It holds {} bytes in incomplete requests or unsent "
+                      "responses, and other connections need the memory (queued.max.request.bytes).",
+                      ToString(stream_->peer()), memory_.used_bytes());
+  Close(CloseReason::kMemory);
+}
+
+void ClientConnection::CheckProgress(env::MonotonicTime now) {
+  if (info_.closed) return;
+  const absl::Duration output_timeout = memory_.used_bytes() >= kLargeUnreadResponseBytes
+                                            ? kStallTimeout
+                                            : std::max(kStallTimeout, max_idle_time_);
+  const bool receiving =
+      memory_.waits_for_memory() || memory_.StalledFor(Wait::kInput, now) > absl::ZeroDuration();
+  if (memory_.StalledFor(Wait::kInput, now) >= kStallTimeout) {
+    log::LimitedWarning("server",
+                        "Closing the connection from {}. Its request stopped arriving or arrives too slowly.",
+                        ToString(stream_->peer()));
+    Close(CloseReason::kStalledRequest);
+  } else if (memory_.StalledFor(Wait::kOutput, now) >= output_timeout) {
+    log::LimitedWarning("server", "Closing the connection from {}. The client does not read its responses.",
+                        ToString(stream_->peer()));
+    Close(CloseReason::kUnreadResponse);
+  } else if (exchanges_.empty() && !writing_ && !receiving && now - last_active_ > max_idle_time_) {
+    Close(CloseReason::kIdle);
+  } else if ((reader_ || memory_.waits_for_memory()) &&
+             memory_.StalledFor(Wait::kHandler, now) >= kProgressCheckInterval) {
+    // The socket is not being read, so a disconnect would go unnoticed until the long polls end.
+    EndLongPolls();
+  }
+}
+
+void ClientConnection::Reclaim(bool urgent) {
+  if (info_.closed) return;
+  const env::MonotonicTime now = stream_->executor().clock().Now();
+  const absl::Duration stalled_for =
+      std::max(memory_.StalledFor(Wait::kInput, now), memory_.StalledFor(Wait::kOutput, now));
+  if (stalled_for >= kStallGrace) return CloseForMemory();
+  // Answering a long poll early does no harm to its client, so that is tried first.
+  if (EndLongPolls()) return;
+  if (urgent && (writing_ || stalled_for > absl::ZeroDuration() || memory_.waits_for_memory()))
+    return CloseForMemory();
+  if (writing_) return;
+  // Finished responses may be stuck behind a request that waits for a long time, such as JoinGroup.
+  size_t queued_bytes = 0;
+  for (const auto& exchange : exchanges_) queued_bytes += exchange->answer_bytes;
+  if (2 * queued_bytes > memory_.used_bytes()) CloseForMemory();
+}
+
+bool ClientConnection::EndLongPolls() {
+  bool any = false;
+  for (const auto& exchange : exchanges_) {
+    if (!exchange->context.end_long_poll) continue;
+    std::exchange(exchange->context.end_long_poll, nullptr)();
+    any = true;
+  }
+  return any;
+}
+
+void ClientConnection::DiscardAnswer(Exchange& exchange) {
+  exchange.answer.reset();
+  memory_.Release(std::exchange(exchange.answer_bytes, 0));
+}
+
+void ClientConnection::UpdateHandlerWait() {
+  memory_.SetWaitStart(Wait::kHandler, exchanges_.empty() ? env::MonotonicTime::Max()
+                                                          : exchanges_.front()->context.received_at);
 }
 
 bool ClientConnection::MayGoOn() const {
   if (stream_->closed()) return true;
   if (exchanges_.size() >= kMostExchangesPerConnection) return false;
+  if (memory_.used_bytes() > kMaxConnectionMemoryBytes && (writing_ || !exchanges_.empty())) return false;
   return exchanges_.empty() || exchanges_.back()->done || exchanges_.back()->context.next_allowed();
 }
 
@@ -86,34 +194,45 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
     }
     StatusOr<Frame> frame = co_await frames_.Next();
     if (!frame.ok()) {
-      const bool told = absl::IsInvalidArgument(frame.status()) || absl::IsDeadlineExceeded(frame.status());
-      if (told) log::Warning("server", "{}", Message(frame.status()));
+      CloseAfterReadError(frame.status());
       break;
     }
+    if (info_.closed) break;
+    has_sent_request_ = true;
     last_active_ = clock.Now();
     if (frames_.TakeWaited()) turn_began = last_active_;
     metrics_.incoming_bytes.Increment(frame->bytes().size() + kSizeBytes);
-    auto exchange = std::make_shared<Exchange>(std::move(*frame), services_, info_, last_active_);
-    exchanges_.push_back(exchange);
+    exchanges_.push_back(std::make_unique<Exchange>(std::move(*frame), services_, info_, last_active_));
+    Exchange* exchange = exchanges_.back().get();
+    memory_.Charge(kRequestOverheadBytes);
+    UpdateHandlerWait();
     // A handler that has waited before it says so finds the reader asleep.
     exchange->context.OnNextAllowed([this] { WakeReader(); });
     // Runs here and now up to its first wait; most requests never wait.
     env::Spawn(stream_->executor(), Answer(self, exchange));
     co_await GoOn{this};
   }
-  stream_->Close();
+  Close(CloseReason::kClient);
   metrics_.connections_closed.Increment();
   if (info_.on_end) std::exchange(info_.on_end, nullptr)();
   if (on_end_) on_end_();
 }
 
-env::Task<void> ClientConnection::Answer(std::shared_ptr<ClientConnection> self,
-                                         std::shared_ptr<Exchange> exchange) {
+env::Task<void> ClientConnection::Answer(std::shared_ptr<ClientConnection> self, Exchange* exchange) {
   exchange->answer = co_await dispatcher_.Dispatch(exchange->context, exchange->frame.bytes());
   exchange->done = true;
   last_active_ = stream_->executor().clock().Now();
   exchange->done_at = last_active_;
-  exchange = nullptr;  // nobody's memory is held while others' answers are written
+  exchange->context.FreeFrame(0);
+  exchange->context.ReleaseMemory();
+  if (info_.closed) exchange->answer.reset();
+  if (exchange->answer) {
+    exchange->answer_bytes = MemoryOf(*exchange->answer);
+    memory_.Charge(exchange->answer_bytes);
+    const bool must_queue = writing_ || exchange != exchanges_.front().get();
+    if (must_queue && exchange->answer_bytes > kMemoryAllowanceBytes && memory_.must_not_keep_memory())
+      CloseForMemory();
+  }
   AddWaitingAnswers(1);
   WakeReader();
   if (!writing_) co_await WriteAnswers(std::move(self));
@@ -124,12 +243,14 @@ env::Task<void> ClientConnection::WriteAnswers([[maybe_unused]] std::shared_ptr<
   env::MonotonicTime began = last_active_;
   while (!exchanges_.empty() && exchanges_.front()->done) {
     Answers answers;
-    bool close = false;
+    std::optional<CloseReason> close;
+    size_t charged_bytes = 0;
     int64_t answered = 0;
     absl::InlinedVector<Sent, 4> sent;
     while (!exchanges_.empty() && exchanges_.front()->done && !close) {
       Exchange& first = *exchanges_.front();
-      close = first.context.close_connection();
+      close = first.context.close_reason();
+      charged_bytes += kRequestOverheadBytes + first.answer_bytes;
       if (first.context.metrics != nullptr) {
         sent.push_back(
             {first.context.metrics, first.context.received_at, first.done_at, first.context.remote_us});
@@ -138,19 +259,22 @@ env::Task<void> ClientConnection::WriteAnswers([[maybe_unused]] std::shared_ptr<
       exchanges_.pop_front();
       ++answered;
     }
+    UpdateHandlerWait();
     if (!close) WakeReader();  // before the client has taken them
     if (!answers.empty() && !stream_->closed()) {
       Status written = co_await WriteBatch(answers);
-      if (!written.ok()) close = true;
+      if (!written.ok()) close = CloseReason::kClient;
     }
+    answers.clear();
+    memory_.Release(charged_bytes);
     AddWaitingAnswers(-answered);
     const env::MonotonicTime ended = stream_->executor().clock().Now();
     for (const Sent& one : sent) one.Count(began, ended);
     began = ended;
-    if (close) Close();
-    WakeReader();
+    if (close) Close(*close);
   }
   writing_ = false;
+  WakeReader();
 }
 
 namespace {
@@ -165,6 +289,18 @@ struct Piece {
 // Records that are few go out with what stands around them, in one write and one packet.
 class Pieces {
  public:
+  explicit Pieces(MemoryAccount& memory) : memory_(memory) {}
+  Pieces(const Pieces&) = delete;
+  Pieces& operator=(const Pieces&) = delete;
+  ~Pieces() { memory_.Release(charged_bytes_); }
+
+  // Charges the copies and the list of pieces. This is only necessary if they outlive the current turn.
+  void ChargeOnce() {
+    if (charged_bytes_ > 0) return;
+    charged_bytes_ = copied_ + all.size() * sizeof(Piece);
+    memory_.Charge(charged_bytes_);
+  }
+
   void Add(const kafka::EncodedMessage& message) {
     const std::string_view bytes = message.bytes;
     size_t position = 0;
@@ -185,6 +321,7 @@ class Pieces {
  private:
   bool TryCopy(const env::FileSlice& slice) {
     if (slice.length > kMostCopiedSliceBytes || copied_ + slice.length > kMostCopiedBytes) return false;
+    if (memory_.memory_is_short()) return false;
     auto bytes = std::make_unique_for_overwrite<char[]>(slice.length);
     const StatusOr<size_t> got = slice.file->ReadAtIfCached(slice.position, bytes.get(), slice.length);
     if (!got.ok() || *got != slice.length) return false;
@@ -194,6 +331,8 @@ class Pieces {
     return true;
   }
 
+  MemoryAccount& memory_;
+  size_t charged_bytes_ = 0;
   absl::InlinedVector<std::unique_ptr<char[]>, 2> copies_;
   uint64_t copied_ = 0;
 };
@@ -214,7 +353,7 @@ void Advance(std::span<Piece> pieces, size_t* first, size_t bytes) {
 }  // namespace
 
 env::Task<Status> ClientConnection::WriteBatch(const Answers& answers) {
-  Pieces to_send;
+  Pieces to_send(memory_);
   for (const kafka::EncodedMessage& answer : answers) to_send.Add(answer);
   const std::span<Piece> pieces(to_send.all);
   size_t first = 0;
@@ -237,13 +376,20 @@ env::Task<Status> ClientConnection::WriteBatch(const Answers& answers) {
       result = stream_->TryWrite({parts.data(), n});
       if (result.kind == env::IoResult::Kind::kDone) Advance(pieces, &first, result.bytes);
     }
-    if (result.kind == env::IoResult::Kind::kDone) metrics_.outgoing_bytes.Increment(result.bytes);
-    if (result.kind == env::IoResult::Kind::kWouldBlock) {
-      co_await env::Writable{stream_.get()};
-    } else if (result.kind != env::IoResult::Kind::kDone) {
+    if (result.kind == env::IoResult::Kind::kDone) {
+      metrics_.outgoing_bytes.Increment(result.bytes);
+      memory_.AddProgress(Wait::kOutput, result.bytes);
+    } else if (result.kind == env::IoResult::Kind::kWouldBlock) {
+      to_send.ChargeOnce();
+      memory_.BeginWait(Wait::kOutput);
+      // After closing, the next write fails without a suspension, which frees the responses at once.
+      if (memory_.must_not_keep_memory()) CloseForMemory();
+      if (!info_.closed) co_await env::Writable{stream_.get()};
+    } else {
       co_return MakeStatus(StatusCode::kUnavailable, "{} is gone", info_.client_host);
     }
   }
+  memory_.EndWait(Wait::kOutput);
   co_return OkStatus();
 }
 

@@ -74,6 +74,12 @@ bool ConnectionQuotas::LeaveIfExceeded(size_t listener, std::string_view address
   return true;
 }
 
+int64_t ConnectionQuotas::InGroupOf(size_t listener) const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const int64_t of_exempt = exempt_ ? of_listener_[*exempt_] : 0;
+  return IsExempt(listener) ? of_exempt : all_ - of_exempt;
+}
+
 int64_t ConnectionQuotas::all() const {
   const std::lock_guard<std::mutex> lock(mutex_);
   return all_;

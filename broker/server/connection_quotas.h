@@ -56,6 +56,10 @@ class ConnectionQuotas {
   void Leave(size_t listener, std::string_view address);
 
   bool IsExempt(size_t listener) const { return listener == exempt_; }
+  bool has_exempt_listener() const { return exempt_.has_value(); }
+  // Returns the number of connections of the exempt listener if that is `listener`, and otherwise the number
+  // of connections of all other listeners.
+  int64_t InGroupOf(size_t listener) const;
   // More are connected than max.connections allows.
   bool Exceeded(const ConnectionLimits& limits) const;
   // Counts this connection out if so, and says whether it did: it is to be closed then.

@@ -4,7 +4,7 @@
 
 #include "broker/server/serve_api.h"
 #include "lib/base/check.h"
-#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/api_versions_response.h"
 #include "lib/kafka/messages/request_header.h"
@@ -15,7 +15,7 @@ namespace {
 constexpr size_t kApiKeyAndVersionBytes = 4;
 
 // KIP-511: a version of ApiVersions that we don't know is answered in version 0 with the range that we do.
-kafka::EncodedMessage UnsupportedApiVersions(int32_t correlation_id, const ServedApi& api) {
+std::optional<kafka::EncodedMessage> UnsupportedApiVersions(RequestContext& context, const ServedApi& api) {
   kafka::ApiVersionsResponse response;
   response.error_code = static_cast<int16_t>(kafka::ErrorCode::kUnsupportedVersion);
   kafka::ApiVersionsResponse::ApiVersion range;
@@ -23,15 +23,30 @@ kafka::EncodedMessage UnsupportedApiVersions(int32_t correlation_id, const Serve
   range.min_version = api.announced_versions.min;
   range.max_version = api.announced_versions.max;
   response.api_keys.push_back(range);
-  return EncodeResponse(api.key, 0, correlation_id, response);
+  return EncodeResponse(context, api.key, 0, response);
+}
+
+// Returns whether a request on a controller listener keeps the quorum or the cluster's membership alive.
+bool IsNodeTraffic(kafka::ApiKey key) {
+  using enum kafka::ApiKey;
+  return key == kFetch || key == kFetchSnapshot || key == kVote || key == kBeginQuorumEpoch ||
+         key == kBrokerHeartbeat || key == kAlterPartition;
 }
 
 }  // namespace
 
 void RefuseMalformed(RequestContext& context, kafka::ApiKey key, std::string_view reason) {
-  log::Warning("server", "closing the connection of {}: its {} request v{} can't be read: {}",
-               context.connection.client_host, kafka::ApiName(key), context.api_version, reason);
-  context.CloseConnection();
+  log::LimitedWarning("server", "Closing the connection from {}. Its {} request (version {}) is invalid: {}",
+                      context.connection.client_host, kafka::ApiName(key), context.api_version, reason);
+  context.CloseConnection(CloseReason::kInvalidRequest);
+}
+
+void RefuseLargeResponse(RequestContext& context, kafka::ApiKey key, size_t bytes) {
+  log::LimitedWarning("server",
+                      "Closing the connection from {}. The response to its {} request would have {} bytes, "
+                      "which is too large. The client should ask for less in one request.",
+                      context.connection.client_host, kafka::ApiName(key), bytes);
+  context.CloseConnection(CloseReason::kResponseTooLarge);
 }
 
 Dispatcher::Dispatcher(std::vector<ServedApi> apis, RequestMetricsTable* metrics, ListenerRole role)
@@ -54,9 +69,11 @@ env::Task<std::optional<kafka::EncodedMessage>> Dispatcher::Dispatch(RequestCont
   const int16_t version = peek.Int16();
   const ServedApi* found = frame.size() < kApiKeyAndVersionBytes ? nullptr : Find(key);
   if (found == nullptr) {
-    log::Warning("server", "closing the connection of {}: it asked for API {} version {}, which isn't served",
-                 context.connection.client_host, key, version);
-    context.CloseConnection();
+    log::LimitedWarning("server",
+                        "Closing the connection from {}. It asked for API {} version {}, which this listener "
+                        "does not serve.",
+                        context.connection.client_host, key, version);
+    context.CloseConnection(CloseReason::kInvalidRequest);
     co_return std::nullopt;
   }
   const ServedApi& api = *found;
@@ -66,12 +83,14 @@ env::Task<std::optional<kafka::EncodedMessage>> Dispatcher::Dispatch(RequestCont
     if (api.key == kafka::ApiKey::kApiVersions) {
       // Version 0 of the header is the beginning of every later one.
       context.correlation_id = peek.Int32();
-      co_return UnsupportedApiVersions(context.correlation_id, api);
+      co_return UnsupportedApiVersions(context, api);
     }
-    log::Warning("server", "closing the connection of {}: it asked for {} version {}, served are {} to {}",
-                 context.connection.client_host, kafka::ApiName(api.key), version, api.versions.min,
-                 api.versions.max);
-    context.CloseConnection();
+    log::LimitedWarning("server",
+                        "Closing the connection from {}. It asked for {} version {}, but only versions {} to "
+                        "{} are served.",
+                        context.connection.client_host, kafka::ApiName(api.key), version, api.versions.min,
+                        api.versions.max);
+    context.CloseConnection(CloseReason::kInvalidRequest);
     co_return std::nullopt;
   }
   kafka::RequestHeader header;
@@ -87,6 +106,8 @@ env::Task<std::optional<kafka::EncodedMessage>> Dispatcher::Dispatch(RequestCont
     context.metrics = &metrics_->For(api.key);
     context.metrics->Request(version, frame.size());
   }
+  if (role_ == ListenerRole::kController && context.connection.mark_as_node && IsNodeTraffic(api.key))
+    std::exchange(context.connection.mark_as_node, nullptr)();
   auto answer = co_await api.serve(context, frame.substr(reader.position()));
   if (context.metrics != nullptr) context.metrics->Errors(context.errors);
   co_return answer;

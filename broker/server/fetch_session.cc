@@ -4,13 +4,44 @@
 #include <limits>
 #include <utility>
 
+#include "broker/server/limits.h"
+
 namespace dohle::server {
 namespace {
 
 // Kafka's MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS.
 constexpr absl::Duration kEvictableAfter = absl::Minutes(2);
 
+int64_t MaxBytesOfAllSessions(bool privileged) {
+  return privileged ? kMaxFetchSessionsBytes : kMaxConsumerFetchSessionsBytes;
+}
+
 }  // namespace
+
+int64_t FetchSession::PartitionBytes(std::string_view topic) {
+  // This covers the links of the list, the allocator's header and the unused slots of the hash table.
+  constexpr size_t kOverheadBytes = 64;
+  return static_cast<int64_t>(sizeof(Entry) + sizeof(FetchPartitionKey) + sizeof(Resting) + kOverheadBytes +
+                              2 * topic.size());
+}
+
+void FetchSession::AddBytes(int64_t bytes) {
+  used_bytes_ += bytes;
+  if (all_bytes_ != nullptr) *all_bytes_ += bytes;
+}
+
+bool FetchSession::HasRoomFor(const std::vector<FetchPartitionRequest>& requests) const {
+  int64_t room = kMaxFetchSessionBytes - used_bytes();
+  if (all_bytes_ != nullptr) room = std::min(room, MaxBytesOfAllSessions(privileged()) - all_bytes_->load());
+  int64_t bytes = 0;
+  for (const FetchPartitionRequest& request : requests) bytes += PartitionBytes(request.key.topic);
+  // The keys are only looked up if the request would not fit in the worst case, in which all of them are new.
+  if (bytes <= room) return true;
+  for (const FetchPartitionRequest& request : requests) {
+    if (by_key_.contains(request.key)) bytes -= PartitionBytes(request.key.topic);
+  }
+  return bytes <= std::max<int64_t>(room, 0);
+}
 
 void FetchSession::Update(std::vector<FetchPartitionRequest> requests) {
   for (FetchPartitionRequest& request : requests) {
@@ -20,6 +51,7 @@ void FetchSession::Update(std::vector<FetchPartitionRequest> requests) {
       found->second->request = std::move(request);
       continue;
     }
+    AddBytes(PartitionBytes(request.key.topic));
     order_.push_back(Entry{std::move(request), {}, kAwake});
     const auto entry = std::prev(order_.end());
     by_key_.emplace(entry->request.key, entry);
@@ -32,6 +64,13 @@ void FetchSession::Forget(const FetchPartitionKey& key) {
   Wake(found->second);
   order_.erase(found->second);
   by_key_.erase(found);
+  AddBytes(-PartitionBytes(key.topic));
+  // The containers would otherwise keep the capacity that the session once needed, without being charged.
+  constexpr size_t kMaxCapacityPerPartition = 8;
+  if (by_key_.capacity() > kMaxCapacityPerPartition * (by_key_.size() + 8)) {
+    by_key_.rehash(0);
+    resting_.shrink_to_fit();
+  }
 }
 
 void FetchSession::Rest(const FetchPartitionKey& key, ChangeCounter changes, uint64_t seen) {
@@ -133,17 +172,43 @@ bool FetchSessionCache::MakeRoom(bool privileged) {
   return true;
 }
 
-env::Task<std::shared_ptr<FetchSession>> FetchSessionCache::Create(bool uses_topic_ids, SessionOwner owner) {
+bool FetchSessionCache::MakeRoomInMemory(bool privileged, int64_t bytes) {
+  if (bytes > kMaxFetchSessionBytes) return false;
+  const env::MonotonicTime now = clock_.Now();
+  // An evicted session keeps its memory until its current request has been answered.
+  int64_t missing_bytes = used_bytes() + bytes - MaxBytesOfAllSessions(privileged);
+  while (missing_bytes > 0) {
+    const FetchSession* largest = nullptr;
+    for (const auto& [id, session] : sessions_) {
+      const bool unused = now - session->last_used >= kEvictableAfter;
+      const bool outranked =
+          privileged == session->privileged() ? session->used_bytes() > 2 * bytes : privileged;
+      if (!unused && !outranked) continue;
+      if (largest == nullptr ||
+          std::pair(session->used_bytes(), id) > std::pair(largest->used_bytes(), largest->id())) {
+        largest = session.get();
+      }
+    }
+    if (largest == nullptr) return false;
+    missing_bytes -= largest->used_bytes();
+    sessions_.erase(largest->id());
+    evictions_.Increment();
+  }
+  return true;
+}
+
+env::Task<std::shared_ptr<FetchSession>> FetchSessionCache::Create(bool uses_topic_ids, SessionOwner owner,
+                                                                   int64_t expected_bytes) {
   env::LaneGuard in_lane = co_await lane_.Enter();
   const bool privileged = owner.follower != kNoNode;
   if (privileged)
     absl::erase_if(sessions_, [&](const auto& session) { return session.second->ReplacedBy(owner); });
-  if (!MakeRoom(privileged)) co_return nullptr;
+  if (!MakeRoomInMemory(privileged, expected_bytes) || !MakeRoom(privileged)) co_return nullptr;
   int32_t id = kNoFetchSession;
   while (id == kNoFetchSession || sessions_.contains(id)) {
     id = static_cast<int32_t>(random_.Below(std::numeric_limits<int32_t>::max()));
   }
-  auto session = std::make_shared<FetchSession>(id, uses_topic_ids, std::move(owner));
+  auto session = std::make_shared<FetchSession>(id, uses_topic_ids, std::move(owner), used_bytes_);
   session->last_used = clock_.Now();
   sessions_.emplace(id, session);
   co_return session;

@@ -12,6 +12,7 @@
 #include <list>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -70,10 +71,26 @@ struct SessionOwner {
   std::string client_id;
 };
 
+// The estimated memory of all sessions of a cache, in bytes. A session may outlive its cache.
+using SessionMemoryCounter = std::shared_ptr<std::atomic<int64_t>>;
+
 class FetchSession {
  public:
-  FetchSession(int32_t id, bool uses_topic_ids, SessionOwner owner = {})
-      : id_(id), uses_topic_ids_(uses_topic_ids), owner_(std::move(owner)) {}
+  // The session adds its memory to `all_bytes`, which may be null.
+  FetchSession(int32_t id, bool uses_topic_ids, SessionOwner owner = {},
+               SessionMemoryCounter all_bytes = nullptr)
+      : id_(id),
+        uses_topic_ids_(uses_topic_ids),
+        owner_(std::move(owner)),
+        all_bytes_(std::move(all_bytes)) {}
+  ~FetchSession() { AddBytes(-used_bytes()); }
+
+  // Estimates the memory that a session needs for one partition of `topic`, in bytes.
+  static int64_t PartitionBytes(std::string_view topic);
+  // Returns the estimated memory of the session. Any thread may call it.
+  int64_t used_bytes() const { return used_bytes_.load(std::memory_order_relaxed); }
+  // Returns whether the session stays within the memory limits if Update() is called with `requests`.
+  bool HasRoomFor(const std::vector<FetchPartitionRequest>& requests) const;
 
   int32_t id() const { return id_; }
   int32_t epoch() const { return epoch_; }  // that the next request must carry
@@ -127,10 +144,13 @@ class FetchSession {
     Entries::iterator entry;
   };
   void Wake(Entries::iterator entry);
+  void AddBytes(int64_t bytes);
 
   const int32_t id_;
   const bool uses_topic_ids_;
   const SessionOwner owner_;
+  const SessionMemoryCounter all_bytes_;
+  std::atomic<int64_t> used_bytes_{0};
   int32_t epoch_ = 1;
   int8_t isolation_level_ = 0;
   Entries order_;
@@ -150,7 +170,11 @@ class FetchSessionCache {
   // Null if there is no such session.
   env::Task<std::shared_ptr<FetchSession>> Find(int32_t id);
   // Null if the cache is full of sessions that are in use: the client then goes on without one.
-  env::Task<std::shared_ptr<FetchSession>> Create(bool uses_topic_ids, SessionOwner owner = {});
+  // `expected_bytes` is the memory that the session's first partitions need.
+  env::Task<std::shared_ptr<FetchSession>> Create(bool uses_topic_ids, SessionOwner owner = {},
+                                                  int64_t expected_bytes = 0);
+  // Returns the estimated memory of all sessions.
+  int64_t used_bytes() const { return used_bytes_->load(std::memory_order_relaxed); }
   env::Task<void> Remove(int32_t id);
   env::Task<size_t> size();
   // As of now, in no order.
@@ -160,11 +184,15 @@ class FetchSessionCache {
   // Makes room by dropping the session that has been unused for the longest, if for long enough, or for a
   // follower any of a consumer (KIP-227).
   bool MakeRoom(bool privileged);
+  // Returns whether `bytes` more fit. If necessary, the function first evicts the largest of the sessions
+  // that are long unused or more than twice that size. A consumer evicts only unused sessions of followers.
+  bool MakeRoomInMemory(bool privileged, int64_t bytes);
 
   const size_t most_sessions_;
   const env::Clock& clock_;
   env::Random& random_;
   const metrics::Counter evictions_;
+  const SessionMemoryCounter used_bytes_ = std::make_shared<std::atomic<int64_t>>(0);
   env::Lane lane_;
   absl::flat_hash_map<int32_t, std::shared_ptr<FetchSession>> sessions_;
   // Before then no session has been unused for long enough: who has none asks with every fetch.

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/server/limits.h"
 #include "lib/env/env.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/env/sim/sim_world.h"
@@ -143,6 +144,31 @@ TEST(FetchSessionCacheTest, AFullOneHasRoomForFollowersAndOnceASessionIsLongUnus
   EXPECT_TRUE(is_made({})) << "in place of the first";
   EXPECT_FALSE(is_made({}));
   EXPECT_TRUE(is_made({NodeId(2), BrokerEpoch(1), "fetcher"}));
+}
+
+TEST(FetchSessionCacheTest, LargeSessionsGiveWayWhenTheMemoryIsUsedUp) {
+  env::SimWorld world(1);
+  env::Env& env = world.AddNode("node").env();
+  FetchSessionCache cache(1000, env.clock, env.random);
+  const auto create = [&](int64_t bytes) {
+    return env::RunInWorld(world, *env.executors.front(), cache.Create(false, {}, bytes)).value();
+  };
+  const std::string topic(30'000, 't');
+  std::vector<FetchPartitionRequest> partitions;
+  for (int32_t i = 0; i < 500; ++i) partitions.push_back(Ask(topic, i));
+  const int64_t bytes = 500 * FetchSession::PartitionBytes(topic);
+  create(bytes)->Update(partitions);
+  {
+    const auto second = create(bytes);
+    second->Update(partitions);
+    EXPECT_TRUE(second->HasRoomFor(partitions)) << "The session already has these partitions.";
+    for (FetchPartitionRequest& partition : partitions) partition.key.topic[0] = 'u';
+    EXPECT_FALSE(second->HasRoomFor(partitions));
+  }
+  EXPECT_EQ(cache.used_bytes(), 2 * bytes);
+  EXPECT_EQ(create(bytes), nullptr);
+  EXPECT_NE(create(kMaxConsumerFetchSessionsBytes - 2 * bytes + 1), nullptr);
+  EXPECT_EQ(cache.used_bytes(), bytes);
 }
 
 }  // namespace

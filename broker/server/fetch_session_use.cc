@@ -12,6 +12,16 @@ namespace {
 using kafka::ErrorCode;
 using kafka::FetchRequest;
 
+// A session keeps this much of a follower's client id, which only serves to distinguish its fetchers.
+constexpr size_t kMaxOwnerIdBytes = 256;
+
+int64_t SessionBytes(const FetchRequest& request) {
+  int64_t bytes = 0;
+  for (const auto& topic : request.topics)
+    bytes += static_cast<int64_t>(topic.partitions.size()) * FetchSession::PartitionBytes(topic.topic.view());
+  return bytes;
+}
+
 std::vector<FetchPartitionRequest> Requested(const FetchRequest& request) {
   std::vector<FetchPartitionRequest> requested;
   for (const auto& topic : request.topics) {
@@ -56,8 +66,9 @@ env::Task<SessionUse> OpenSession(FetchSessionCache& cache, const FetchRequest& 
   if (request.session_epoch == kInitialFetchEpoch || request.session_epoch == kFinalFetchEpoch) {
     if (request.session_id != kNoFetchSession) co_await cache.Remove(request.session_id);
     if (request.session_epoch == kInitialFetchEpoch && !request.topics.empty()) {
-      SessionOwner owner{reader.follower, reader.broker_epoch, std::string(reader.client_id)};
-      use.session = co_await cache.Create(reader.uses_topic_ids, std::move(owner));
+      SessionOwner owner{reader.follower, reader.broker_epoch,
+                         std::string(reader.client_id.substr(0, kMaxOwnerIdBytes))};
+      use.session = co_await cache.Create(reader.uses_topic_ids, std::move(owner), SessionBytes(request));
     }
     co_return use;
   }
@@ -90,6 +101,10 @@ env::Task<std::vector<FetchPartitionRequest>> ThroughSession(SessionUse& use, co
         const FetchPartitionKey key{std::string(topic.topic), topic.topic_id, PartitionIndex(partition)};
         use.session->Forget(key);
       }
+    }
+    if (!use.session->HasRoomFor(requested)) {
+      use.error = ErrorCode::kFetchSessionIdNotFound;
+      co_return std::vector<FetchPartitionRequest>();
     }
   }
   ListenAs(reader, request, use.session.get(), poll);

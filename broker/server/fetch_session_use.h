@@ -49,8 +49,10 @@ struct SessionUse {
 env::Task<SessionUse> OpenSession(FetchSessionCache& cache, const kafka::FetchRequest& request,
                                   const FetchReader& reader);
 
-// Takes what the request says into the session and gives the partitions to look at; none if `use` has an
-// error now. `poll`, from before, is told of what changes from then on. The references outlive the task.
+// Applies the request to the session and returns the partitions to read. The result is empty if the function
+// sets `use.error`. From then on, `poll` is notified of changes. If the session has grown too large, the
+// error is FETCH_SESSION_ID_NOT_FOUND, and the caller must remove the session. The references must outlive
+// the task.
 env::Task<std::vector<FetchPartitionRequest>> ThroughSession(SessionUse& use,
                                                              const kafka::FetchRequest& request,
                                                              const FetchReader& reader, FetchPoll* poll);

@@ -2,20 +2,18 @@
 
 #include <algorithm>
 #include <array>
-#include <cstring>
 #include <utility>
 
 #include "broker/server/limits.h"
-#include "broker/server/memory_budget.h"
-#include "lib/env/deadline.h"
+#include "broker/server/memory_account.h"
+#include "lib/base/check.h"
 
 namespace dohle::server {
 namespace {
 
 constexpr size_t kSizeBytes = 4;
-// Whoever stops in the middle of a request keeps memory that others wait for.
-constexpr absl::Duration kPatienceForPiece = absl::Seconds(60);
-constexpr size_t kPieceBytes = size_t{1} << 20;
+// This is the smallest read and the smallest step by which a buffer grows while memory is short.
+constexpr size_t kMinReadBytes = 1024;
 
 int32_t ReadSize(const char* p) {
   uint32_t value = 0;
@@ -23,122 +21,165 @@ int32_t ReadSize(const char* p) {
   return static_cast<int32_t>(value);
 }
 
-// Shared by all connections of a thread: a read is always followed by its copy out, with nothing in between.
+// Returns an explanation if the first four bytes of a stream belong to a well-known protocol.
+std::optional<std::string_view> ExplainOtherProtocol(std::string_view start) {
+  if (start.starts_with("\x16\x03")) {
+    return "The client started a TLS (SSL) handshake, but this listener is not encrypted. Set "
+           "security.protocol=PLAINTEXT in the client.";
+  }
+  for (const char* method : {"GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "PRI "}) {
+    if (start != method) continue;
+    return "The client sent an HTTP request, but this listener serves the Kafka protocol. Metrics and health "
+           "probes are served on metrics.port.";
+  }
+  if (start == "PROX" || start == "\r\n\r\n") {
+    return "The client sent a PROXY protocol header, which is not supported. Disable the PROXY protocol in "
+           "the load balancer.";
+  }
+  return std::nullopt;
+}
+
+Status ConnectionEnded() {
+  return absl::UnavailableError("The connection failed or ended inside a request.");
+}
+
+// All connections of a thread share this buffer. Its content is copied out before the next suspension.
 thread_local std::array<char, kReadChunkBytes> t_chunk;
 
 }  // namespace
 
-Frame::Frame(size_t size, MemoryBudget* budget)
-    : data_(std::make_unique_for_overwrite<char[]>(size)), size_(size), taken_(size), budget_(budget) {}
-
 Frame::Frame(Frame&& other) noexcept
     : data_(std::move(other.data_)),
       size_(std::exchange(other.size_, 0)),
-      taken_(std::exchange(other.taken_, 0)),
-      budget_(std::exchange(other.budget_, nullptr)) {}
+      charged_bytes_(std::exchange(other.charged_bytes_, 0)),
+      account_(other.account_) {}
 
 Frame& Frame::operator=(Frame&& other) noexcept {
   std::swap(data_, other.data_);
   std::swap(size_, other.size_);
-  std::swap(taken_, other.taken_);
-  std::swap(budget_, other.budget_);
+  std::swap(charged_bytes_, other.charged_bytes_);
+  std::swap(account_, other.account_);
   return *this;
 }
 
-Frame::~Frame() {
-  if (budget_ != nullptr) budget_->GiveBack(taken_);
+void Frame::Grow(size_t bytes) {
+  size_ += bytes;
+  charged_bytes_ += bytes;
+  // For a large buffer, realloc remaps the pages instead of copying them.
+  char* const grown = static_cast<char*>(std::realloc(data_.release(), size_));
+  DOHLE_CHECK(grown != nullptr);
+  data_.reset(grown);
 }
 
-void Frame::Free(size_t kept) {
+void Frame::Free(size_t kept_bytes) {
   data_ = nullptr;
   size_ = 0;
-  if (budget_ == nullptr || kept >= taken_) return;
-  budget_->Shrink(taken_, kept);
-  taken_ = kept;
+  if (kept_bytes >= charged_bytes_) return;
+  account_->Release(std::exchange(charged_bytes_, kept_bytes) - kept_bytes);
 }
 
-bool FrameReader::TakeBuffered(size_t frame_size, Frame* frame) {
-  const size_t there = buffered_.size() - consumed_ - kSizeBytes;
-  const size_t n = there < frame_size ? there : frame_size;
-  std::memcpy(frame->writable().data(), buffered_.data() + consumed_ + kSizeBytes, n);
-  consumed_ += kSizeBytes + n;
-  if (consumed_ == buffered_.size()) {
-    // An idle connection holds no buffer.
-    buffered_ = std::string();
-    consumed_ = 0;
-  }
-  return n == frame_size;
+FrameReader::FrameReader(env::Connection& connection, size_t max_frame_bytes, MemoryAccount& account,
+                         std::string received)
+    : connection_(connection),
+      max_frame_bytes_(max_frame_bytes),
+      account_(account),
+      buffered_(std::move(received)) {}
+
+void FrameReader::Consume(size_t bytes) {
+  consumed_ += bytes;
+  if (consumed_ < buffered_.size()) return;
+  // An idle connection holds no buffer. Assigning an empty string would keep the capacity.
+  std::string().swap(buffered_);
+  consumed_ = 0;
+  UpdateBufferCharge();
+}
+
+void FrameReader::UpdateBufferCharge() {
+  const size_t now = buffered_.empty() ? 0 : buffered_.capacity();
+  const size_t before = std::exchange(buffer_charge_bytes_, now);
+  if (now > before) account_.Charge(now - before);
+  if (now < before) account_.Release(before - now);
 }
 
 std::optional<Frame> FrameReader::TakeWhole(std::string_view bytes) {
   if (bytes.size() <= kSizeBytes) return std::nullopt;
   const std::string_view request = bytes.substr(kSizeBytes);
   const bool whole = ReadSize(bytes.data()) == static_cast<int64_t>(request.size());
-  if (!whole || request.size() > max_frame_bytes_ || !budget_.TryTake(request.size())) return std::nullopt;
-  Frame frame(request.size(), &budget_);
+  if (!whole || request.size() > max_frame_bytes_ || !account_.TryChargeAhead(request.size()))
+    return std::nullopt;
+  Frame frame(account_);
+  frame.Grow(request.size());
   request.copy(frame.writable().data(), request.size());
   return frame;
 }
 
-env::Task<Status> FrameReader::ReadRest(std::span<char> rest) {
-  while (!rest.empty()) {
-    const std::span<char> piece = rest.first(std::min(rest.size(), kPieceBytes));
-    const env::Deadline deadline(connection_, kPatienceForPiece);
-    Status read = co_await env::ReadExactly(connection_, piece.data(), piece.size());
-    if (deadline.passed()) {
-      co_return MakeStatus(StatusCode::kDeadlineExceeded, "{} stopped in the middle of a request",
-                           ToString(connection_.peer()));
-    }
-    if (!read.ok()) co_return read;
-    rest = rest.subspan(piece.size());
-  }
-  co_return OkStatus();
+Status FrameReader::InvalidSize(int32_t size) const {
+  if (const auto explanation = ExplainOtherProtocol(unconsumed().substr(0, kSizeBytes)))
+    return Status(StatusCode::kUnimplemented, std::string(*explanation));
+  return MakeStatus(StatusCode::kInvalidArgument,
+                    "The client announced a request of {} bytes, but the size must be between 1 and {} "
+                    "(socket.request.max.bytes).",
+                    size, max_frame_bytes_);
 }
 
-env::Task<StatusOr<Frame>> FrameReader::Next() {
-  for (;;) {
-    const size_t there = buffered_.size() - consumed_;
-    if (there >= kSizeBytes) {
-      const int32_t size = ReadSize(buffered_.data() + consumed_);
-      if (size <= 0 || static_cast<size_t>(size) > max_frame_bytes_) {
-        co_return MakeStatus(
-            StatusCode::kInvalidArgument,
-            "{} announced a request of {} bytes, allowed are 1 to {} (socket.request.max.bytes)",
-            ToString(connection_.peer()), size, max_frame_bytes_);
-      }
-      const auto frame_size = static_cast<size_t>(size);
-      if (!budget_.TryTake(frame_size)) co_await budget_.Take(frame_size);
-      Frame frame(frame_size, &budget_);
-      const size_t buffered_part = there - kSizeBytes;
-      if (TakeBuffered(frame_size, &frame)) co_return std::move(frame);
-      const Status rest = co_await ReadRest(frame.writable().subspan(buffered_part));
-      if (!rest.ok()) co_return rest;
-      co_return std::move(frame);
+env::Task<StatusOr<Frame>> FrameReader::ReadFrame(size_t size) {
+  const size_t buffered_bytes = std::min(size, unconsumed().size() - kSizeBytes);
+  Frame frame(account_);
+  if (size <= kMaxMediumRequestBytes && account_.TryChargeAhead(size)) frame.Grow(size);
+  size_t filled = 0;
+  bool buffer_consumed = false;
+  while (filled < size) {
+    if (filled == frame.bytes().size()) {
+      const size_t step = std::min(size - filled, std::max({filled, buffered_bytes, kMinReadBytes}));
+      const bool charged = co_await account_.ChargeForRequest(step, size, size - filled);
+      if (!charged) co_return ConnectionEnded();
+      frame.Grow(step);
     }
-    const env::IoResult got = connection_.TryRead(t_chunk.data(), t_chunk.size());
+    if (!std::exchange(buffer_consumed, true)) {
+      filled = unconsumed().copy(frame.writable().data(), buffered_bytes, kSizeBytes);
+      Consume(kSizeBytes + buffered_bytes);
+      continue;
+    }
+    const std::span<char> space = frame.writable().subspan(filled);
+    const env::IoResult got = connection_.TryRead(space.data(), space.size());
     if (got.kind == env::IoResult::Kind::kWouldBlock) {
-      waited_ = true;
+      account_.BeginWait(MemoryAccount::Wait::kInput);
       co_await env::Readable{&connection_};
       continue;
     }
-    if (got.kind == env::IoResult::Kind::kFailed) {
-      co_return MakeStatus(StatusCode::kUnavailable, "connection to {} is gone",
-                           ToString(connection_.peer()));
+    if (got.kind != env::IoResult::Kind::kDone) co_return ConnectionEnded();
+    filled += got.bytes;
+    account_.AddProgress(MemoryAccount::Wait::kInput, got.bytes);
+  }
+  co_return std::move(frame);
+}
+
+env::Task<StatusOr<Frame>> FrameReader::Next() {
+  while (unconsumed().size() < kSizeBytes) {
+    const size_t max_bytes = account_.memory_is_short() ? kMinReadBytes : t_chunk.size();
+    const env::IoResult got = connection_.TryRead(t_chunk.data(), max_bytes);
+    if (got.kind == env::IoResult::Kind::kWouldBlock) {
+      waited_ = true;
+      if (!buffered_.empty()) account_.BeginWait(MemoryAccount::Wait::kInput);
+      co_await env::Readable{&connection_};
+      continue;
     }
-    if (got.kind == env::IoResult::Kind::kEndOfStream) {
-      if (there > 0) co_return MakeStatus(StatusCode::kUnavailable, "stream ended inside a frame");
-      co_return MakeStatus(StatusCode::kOutOfRange, "end of stream");
-    }
+    if (got.kind == env::IoResult::Kind::kEndOfStream && buffered_.empty())
+      co_return absl::OutOfRangeError("The client closed the connection.");
+    if (got.kind != env::IoResult::Kind::kDone) co_return ConnectionEnded();
     if (buffered_.empty()) {
       std::optional<Frame> whole = TakeWhole({t_chunk.data(), got.bytes});
       if (whole) co_return *std::move(whole);
     }
-    if (consumed_ > 0) {
-      buffered_.erase(0, consumed_);
-      consumed_ = 0;
-    }
+    buffered_.erase(0, std::exchange(consumed_, 0));
     buffered_.append(t_chunk.data(), got.bytes);
+    UpdateBufferCharge();
   }
+  const int32_t size = ReadSize(unconsumed().data());
+  if (size <= 0 || static_cast<size_t>(size) > max_frame_bytes_) co_return InvalidSize(size);
+  StatusOr<Frame> frame = co_await ReadFrame(static_cast<size_t>(size));
+  account_.EndRequest();
+  co_return std::move(frame);
 }
 
 }  // namespace dohle::server

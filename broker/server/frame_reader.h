@@ -1,10 +1,15 @@
-// Cuts the byte stream of a connection into request frames: int32 size, then that many bytes.
+// Splits the byte stream of a connection into request frames. A frame is a 32-bit size followed by that many
+// bytes.
 //
-// Belongs to one connection and its thread. A frame's size is checked before its buffer is allocated.
+// The announced size is not trusted. While memory is plentiful, a frame of typical size gets its whole buffer
+// at once, so that it is never copied. Otherwise the buffer grows with the bytes that have arrived.
+//
+// The classes belong to one connection and its executor.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <span>
@@ -18,58 +23,74 @@
 
 namespace dohle::server {
 
-class MemoryBudget;
+class MemoryAccount;
 
-// The bytes of one request without their size. Movable; the bytes stay where they are. Gives what it counts
-// for back to the budget when it dies.
+// The bytes of one request, without their size. Moving a frame does not move the bytes. The destructor
+// releases the frame's charge from its account, which must outlive the frame.
 class Frame {
  public:
-  Frame() = default;
-  // `size` bytes have been taken from the budget.
-  Frame(size_t size, MemoryBudget* budget);
+  explicit Frame(MemoryAccount& account) : account_(&account) {}
   Frame(Frame&& other) noexcept;
   Frame& operator=(Frame&& other) noexcept;
-  ~Frame();
+  ~Frame() { Free(0); }
 
   std::string_view bytes() const { return {data_.get(), size_}; }
   std::span<char> writable() { return {data_.get(), size_}; }
-  // The bytes go; in the budget the frame counts for `kept` from here on, at most for as much as before.
-  void Free(size_t kept);
+
+  // Enlarges the buffer by `bytes`, which the caller has already charged to the account.
+  void Grow(size_t bytes);
+  // Frees the buffer. At most `kept_bytes` of its charge remain.
+  void Free(size_t kept_bytes);
 
  private:
-  std::unique_ptr<char[]> data_;
+  struct FreeBuffer {
+    void operator()(char* data) const { std::free(data); }
+  };
+
+  std::unique_ptr<char, FreeBuffer> data_;
   size_t size_ = 0;
-  size_t taken_ = 0;  // from the budget
-  MemoryBudget* budget_ = nullptr;
+  size_t charged_bytes_ = 0;
+  MemoryAccount* account_;
 };
 
 class FrameReader {
  public:
-  // `max_frame_bytes`: socket.request.max.bytes. All three outlive the reader.
-  FrameReader(env::Connection& connection, size_t max_frame_bytes, MemoryBudget& budget)
-      : connection_(connection), max_frame_bytes_(max_frame_bytes), budget_(budget) {}
+  // `max_frame_bytes` is socket.request.max.bytes. `received` holds bytes that the caller has already read
+  // from the connection. The connection and the account must outlive the reader.
+  FrameReader(env::Connection& connection, size_t max_frame_bytes, MemoryAccount& account,
+              std::string received = "");
 
-  // The next frame. kOutOfRange: the stream ended between two frames; kInvalidArgument: a size that is
-  // negative or too large; kUnavailable: the connection failed, or ended inside a frame.
+  // Returns the next frame, or one of these errors:
+  //  - kOutOfRange if the stream ended between two frames,
+  //  - kUnavailable if the connection failed, was closed, or ended inside a frame,
+  //  - kInvalidArgument if the size is not positive or too large,
+  //  - kUnimplemented if the bytes belong to another protocol, such as TLS.
+  //
+  // The reader reports to the account when it waits for the rest of a frame. It has no timeout of its own.
   env::Task<StatusOr<Frame>> Next();
-  // Whether it had to wait for a frame to begin since the last call: others have run meanwhile.
+
+  // Returns whether the reader has waited for the start of a frame since the last call. In that case, other
+  // connections have had their turn.
   bool TakeWaited() { return std::exchange(waited_, false); }
 
  private:
-  // The frame that `bytes` are, as most reads have one: nothing if they are less or more.
-  std::optional<Frame> TakeWhole(std::string_view bytes);
-  // Cuts a frame out of what has been read; false if it isn't there whole.
-  bool TakeBuffered(size_t frame_size, Frame* frame);
+  std::string_view unconsumed() const { return std::string_view(buffered_).substr(consumed_); }
 
-  // What of a frame hasn't come yet. kDeadlineExceeded: it doesn't come any more, and the connection is
-  // closed.
-  env::Task<Status> ReadRest(std::span<char> rest);
+  // Returns a frame if `bytes` are exactly one frame, which is true for most reads.
+  std::optional<Frame> TakeWhole(std::string_view bytes);
+  // Reads the frame whose size is at the start of the buffered bytes.
+  env::Task<StatusOr<Frame>> ReadFrame(size_t size);
+  // Returns the error for an invalid size at the start of the buffered bytes.
+  Status InvalidSize(int32_t size) const;
+  void Consume(size_t bytes);
+  void UpdateBufferCharge();
 
   env::Connection& connection_;
   const size_t max_frame_bytes_;
-  MemoryBudget& budget_;
-  std::string buffered_;  // read, not yet cut
-  size_t consumed_ = 0;   // of buffered_
+  MemoryAccount& account_;
+  std::string buffered_;  // These bytes have been read but do not belong to a Frame yet.
+  size_t consumed_ = 0;   // This many bytes at the start of buffered_ are no longer needed.
+  size_t buffer_charge_bytes_ = 0;
   bool waited_ = false;
 };
 

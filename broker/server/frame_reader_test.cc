@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "broker/server/memory_budget.h"
+#include "broker/server/memory_account.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/env/sleep.h"
 
@@ -28,7 +28,8 @@ class FrameReaderTest : public testing::Test {
     listener_ = *std::move(listener);
   }
   env::Task<void> Read() {
-    FrameReader reader(*stream_, 1 << 20, budget_);
+    MemoryAccount account(budget_, "client", stream_->executor());
+    FrameReader reader(*stream_, 100 << 20, account);
     StatusOr<Frame> frame = co_await reader.Next();
     if (frame.ok()) {
       result_ = std::string(frame->bytes());
@@ -43,6 +44,7 @@ class FrameReaderTest : public testing::Test {
     if (!stream.ok()) co_return false;
     (void)co_await env::WriteAll(**stream, first);
     co_await env::Sleep(pause);
+    used_in_pause_ = budget_->used_bytes();
     (void)co_await env::WriteAll(**stream, second);
     co_await env::Sleep(absl::Minutes(2));
     co_return true;
@@ -56,7 +58,8 @@ class FrameReaderTest : public testing::Test {
   env::SimWorld world_{1};
   env::SimNode& server_ = world_.AddNode("server", 1);
   env::SimNode& client_ = world_.AddNode("client", 1);
-  MemoryBudget budget_{1 << 20};
+  const std::shared_ptr<MemoryBudget> budget_ = std::make_shared<MemoryBudget>(256 << 20, 100 << 20);
+  int64_t used_in_pause_ = -1;
   std::unique_ptr<env::Listener> listener_;
   std::unique_ptr<env::Connection> stream_;
   std::optional<StatusOr<std::string>> result_;
@@ -68,11 +71,26 @@ TEST_F(FrameReaderTest, AFrameMayComeInPieces) {
   EXPECT_EQ(**result_, "hello");
 }
 
-TEST_F(FrameReaderTest, WhoStopsInTheMiddleKeepsNoMemory) {
-  Run("\0\x01\0\0he"s, absl::Seconds(70), "llo");
-  EXPECT_EQ(result_->status().code(), StatusCode::kDeadlineExceeded);
-  EXPECT_EQ(budget_.used(), 0u);
-  EXPECT_TRUE(stream_->closed());
+TEST_F(FrameReaderTest, ALargeFrameIsChargedAsItArrives) {
+  std::string body;
+  for (int i = 0; body.size() < (3 << 20); ++i) body += std::to_string(i);
+  body.resize(3 << 20);
+  Run("\0\x30\0\0"s + body.substr(0, 100'000), absl::Seconds(1), body.substr(100'000));
+  EXPECT_GE(used_in_pause_, 100'000);
+  EXPECT_LE(used_in_pause_, 210'000);
+  ASSERT_TRUE(result_->ok()) << result_->status();
+  EXPECT_TRUE(**result_ == body);
+  EXPECT_EQ(budget_->used_bytes(), 0);
+}
+
+TEST_F(FrameReaderTest, RecognizesTls) {
+  Run("\x16\x03\x01\x02"s, absl::Seconds(1), "");
+  EXPECT_NE(Message(result_->status()).find("TLS"), std::string_view::npos);
+}
+
+TEST_F(FrameReaderTest, RecognizesHttp) {
+  Run("GET / HTTP/1.1\r\n\r\n", absl::Seconds(1), "");
+  EXPECT_NE(Message(result_->status()).find("HTTP"), std::string_view::npos);
 }
 
 }  // namespace

@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/server/eviction_policy.h"
+#include "broker/server/follower_greeting.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/one_shot.h"
 
 namespace dohle::server {
@@ -12,7 +15,9 @@ namespace {
 
 // Between two looks for idle connections. A tenth of the time that they may be idle is exact enough.
 constexpr absl::Duration kShortestUpkeepInterval = absl::Milliseconds(100);
-constexpr absl::Duration kLongestUpkeepInterval = absl::Minutes(1);
+
+// Choosing victims visits all connections of an event loop, so this fraction of them is closed at a time.
+constexpr size_t kEvictedFraction = 64;
 
 // Between two looks whether those who wait can be served.
 constexpr absl::Duration kLookInterval = absl::Milliseconds(100);
@@ -26,12 +31,26 @@ std::optional<size_t> InterBroker(const KafkaServerOptions& options) {
   return std::nullopt;
 }
 
+std::shared_ptr<MemoryBudget> MakeBudget(int64_t limit_bytes, const KafkaServerOptions& options) {
+  return std::make_shared<MemoryBudget>(limit_bytes, static_cast<int64_t>(options.max_frame_bytes));
+}
+
+OpenConnection Describe(const ClientConnection& connection) {
+  OpenConnection described{connection.info().client_host, OpenConnection::Kind::kClient,
+                           connection.last_active()};
+  if (!connection.has_sent_request()) described.kind = OpenConnection::Kind::kSilent;
+  if (connection.is_node()) described.kind = OpenConnection::Kind::kNode;
+  return described;
+}
+
 }  // namespace
 
 KafkaServer::KafkaServer(env::Env& env, KafkaServerOptions options)
     : env_(env),
       options_(std::move(options)),
-      budget_(options_.max_request_bytes),
+      client_budget_(MakeBudget(options_.memory_budget_bytes, options_)),
+      inter_broker_budget_(MakeBudget(options_.memory_budget_bytes, options_)),
+      node_budget_(MakeBudget(kNodeMemoryBudgetBytes, options_)),
       quotas_(options_.listeners.size(), InterBroker(options_)) {
   for (env::Executor* executor : env_.executors) {
     shards_.push_back(std::make_unique<Shard>());
@@ -102,7 +121,12 @@ ConnectionLimits KafkaServer::Limits() const {
 void KafkaServer::Accept(size_t listener, std::unique_ptr<env::Connection> stream) {
   Shard& shard = ShardOf(stream->executor());
   if (shard.stopping) return;
-  shard.waiting.push_back({listener, std::move(stream), shard.executor->clock().Now(), std::nullopt});
+  const auto waiting_on_all_shards = static_cast<int64_t>(shard.waiting.size() * shards_.size());
+  if (!shard.serving && waiting_on_all_shards >= options_.max_descriptors) {
+    shard.listeners[listener].metrics.CountClose(CloseReason::kConnectionLimit);
+    return;
+  }
+  shard.waiting.push_back({listener, std::move(stream), shard.executor->clock().Now(), std::nullopt, ""});
   if (shard.serving) LetIn(shard);
 }
 
@@ -118,9 +142,19 @@ void KafkaServer::LetIn(Shard& shard) {
       if (TryLetIn(shard, newcomer, limits, now)) continue;
       too_fast[newcomer.listener] = *newcomer.turn > now;
     } else if (too_fast[newcomer.listener] && now - newcomer.came > kLongestWaitForTurn) {
+      shard.listeners[newcomer.listener].metrics.CountClose(CloseReason::kConnectionLimit);
       continue;
     }
-    if (++before <= kMostWaitingConnections) shard.waiting.push_back(std::move(newcomer));
+    if (!too_fast[newcomer.listener] && TryLetInFollower(shard, newcomer, limits)) continue;
+    if (++before > kMostWaitingConnections) {
+      shard.listeners[newcomer.listener].metrics.CountClose(CloseReason::kConnectionLimit);
+      if (too_fast[newcomer.listener]) continue;
+      // The oldest connection gives way, because the newest may be a follower whose request is on its way.
+      shard.waiting.erase(
+          std::find_if(shard.waiting.begin(), shard.waiting.end(),
+                       [&](const Newcomer& other) { return other.listener == newcomer.listener; }));
+    }
+    shard.waiting.push_back(std::move(newcomer));
   }
   if (quotas_.Exceeded(limits)) {
     for (auto& other : shards_) {
@@ -150,14 +184,66 @@ bool KafkaServer::TryLetIn(Shard& shard, Newcomer& newcomer, const ConnectionLim
     case ConnectionQuotas::Admission::kMustWait:
       return false;
     case ConnectionQuotas::Admission::kTooManyOfAddress:
-      log::Info("server", "refused {}: its address has as many connections as max.connections.per.ip allows",
-                ToString(peer));
+      log::LimitedWarning("server",
+                          "Refused the connection from {}. Its address already has as many connections as "
+                          "max.connections.per.ip allows.",
+                          ToString(peer));
+      shard.listeners[newcomer.listener].metrics.CountClose(CloseReason::kConnectionLimit);
       return true;
     case ConnectionQuotas::Admission::kAdmitted:
       break;
   }
-  Begin(shard, newcomer.listener, std::move(newcomer.stream));
+  MakeRoom(shard, newcomer.listener, limits);
+  Begin(shard, newcomer);
   return true;
+}
+
+bool KafkaServer::TryLetInFollower(Shard& shard, Newcomer& newcomer, const ConnectionLimits& limits) {
+  if (newcomer.listener != InterBroker(options_) || quotas_.IsExempt(newcomer.listener)) return false;
+  char bytes[kFollowerGreetingBytes];
+  if (const size_t missing = sizeof(bytes) - newcomer.received.size(); missing > 0) {
+    const env::IoResult got = newcomer.stream->TryRead(bytes, missing);
+    if (got.kind == env::IoResult::Kind::kDone) newcomer.received.append(bytes, got.bytes);
+  }
+  if (!IsFollowerGreeting(newcomer.received)) return false;
+  // CloseExcess() restores the limit afterwards by closing the connection of a client.
+  ConnectionLimits relaxed = limits;
+  relaxed.all = INT32_MAX;
+  const auto admission = quotas_.Admit(newcomer.listener, newcomer.stream->peer().host, relaxed);
+  if (admission != ConnectionQuotas::Admission::kAdmitted) return false;
+  MakeRoom(shard, newcomer.listener, limits);
+  Begin(shard, newcomer);
+  return true;
+}
+
+void KafkaServer::MakeRoom(Shard& shard, size_t listener, const ConnectionLimits& limits) {
+  const bool exempt = quotas_.IsExempt(listener);
+  int64_t max_connections = options_.max_descriptors / (quotas_.has_exempt_listener() ? 2 : 1);
+  if (limits.all == INT32_MAX) max_connections = std::min(max_connections, kDefaultMaxOpenConnections);
+  if (quotas_.InGroupOf(listener) <= max_connections) return;
+  std::vector<Client*> clients;
+  std::vector<OpenConnection> connections;
+  for (auto& [number, client] : shard.clients) {
+    if (!client.counted || quotas_.IsExempt(client.listener) != exempt) continue;
+    clients.push_back(&client);
+    connections.push_back(Describe(*client.connection));
+  }
+  for (const size_t index : ChooseConnectionVictims(connections, 1 + clients.size() / kEvictedFraction)) {
+    Client& victim = *clients[index];
+    const std::string& host = victim.connection->info().client_host;
+    log::LimitedWarning(
+        "server",
+        "Closing a connection from {} to make room for a new one, because {} connections are "
+        "open. To allow more, raise the limit of open files (ulimit -n) and set max.connections.",
+        host, max_connections);
+    quotas_.Leave(victim.listener, host);
+    Evict(victim);
+  }
+}
+
+void KafkaServer::Evict(Client& client) {
+  client.counted = false;
+  client.connection->Close(CloseReason::kConnectionLimit);
 }
 
 void KafkaServer::WarnOfWaiting(Shard& shard, env::MonotonicTime now) {
@@ -175,13 +261,19 @@ void KafkaServer::WarnOfWaiting(Shard& shard, env::MonotonicTime now) {
   }
 }
 
-void KafkaServer::Begin(Shard& shard, size_t listener, std::unique_ptr<env::Connection> stream) {
+void KafkaServer::Begin(Shard& shard, Newcomer& newcomer) {
+  const size_t listener = newcomer.listener;
   Shard::OfListener& of_listener = shard.listeners[listener];
-  stream->SetBufferBytes(options_.send_buffer_bytes, options_.receive_buffer_bytes);
-  const ClientConnection::Options options{options_.max_frame_bytes, options_.listeners[listener].name,
-                                          &of_listener.metrics, &of_listener.answers_waiting};
-  auto connection =
-      std::make_shared<ClientConnection>(std::move(stream), *dispatcher_, *services_, budget_, options);
+  newcomer.stream->SetBufferBytes(options_.send_buffer_bytes, options_.receive_buffer_bytes);
+  const ClientConnection::Options options{options_.max_frame_bytes,
+                                          options_.listeners[listener].name,
+                                          &of_listener.metrics,
+                                          &of_listener.answers_waiting,
+                                          quotas_.IsExempt(listener) ? inter_broker_budget_ : client_budget_,
+                                          node_budget_,
+                                          options_.max_idle_time};
+  auto connection = std::make_shared<ClientConnection>(
+      std::move(newcomer.stream), std::move(newcomer.received), *dispatcher_, *services_, options);
   const uint64_t number = shard.accepted++;
   shard.clients.emplace(number, Client{connection, listener});
   ++of_listener.connections;
@@ -194,6 +286,28 @@ void KafkaServer::End(Shard& shard, uint64_t number) {
   if (client->second.counted) quotas_.Leave(listener, client->second.connection->info().client_host);
   --shard.listeners[listener].connections;
   shard.clients.erase(client);
+}
+
+std::vector<MemoryPoolSample> KafkaServer::MemoryPools() const {
+  std::vector<MemoryPoolSample> pools;
+  const auto add = [&](const char* name, const MemoryBudget& budget) {
+    pools.push_back({name, budget.used_bytes(), budget.limit_bytes()});
+  };
+  const bool controller = options_.role == ListenerRole::kController;
+  add(controller ? "controller" : "clients", *client_budget_);
+  add(controller ? "quorum" : "followers", *node_budget_);
+  if (quotas_.has_exempt_listener()) add("inter_broker", *inter_broker_budget_);
+  return pools;
+}
+
+uint64_t KafkaServer::request_bytes_in_memory() const {
+  return static_cast<uint64_t>(client_budget_->used_bytes() + inter_broker_budget_->used_bytes() +
+                               node_budget_->used_bytes());
+}
+
+int64_t KafkaServer::requests_waiting() const {
+  return client_budget_->waiting_requests() + inter_broker_budget_->waiting_requests() +
+         node_budget_->waiting_requests();
 }
 
 int64_t KafkaServer::answers_waiting() const {
@@ -217,24 +331,15 @@ std::vector<KafkaServer::Count> KafkaServer::ConnectionCounts() const {
 
 void KafkaServer::LookAfter(Shard& shard) {
   if (shard.stopping) return;
-  absl::Duration interval = kLongestUpkeepInterval;
-  if (options_.max_idle_time >= absl::ZeroDuration()) {
-    CloseIdle(shard);
-    interval = std::clamp(options_.max_idle_time / 10, kShortestUpkeepInterval, kLongestUpkeepInterval);
-  }
-  CloseExcess(shard);
-  shard.upkeep = shard.executor->RunAfter(interval, [this, &shard] { LookAfter(shard); });
-}
-
-void KafkaServer::CloseIdle(Shard& shard) {
+  absl::Duration interval = kProgressCheckInterval;
+  if (options_.max_idle_time >= absl::ZeroDuration())
+    interval = std::clamp(options_.max_idle_time / 10, kShortestUpkeepInterval, kProgressCheckInterval);
   const env::MonotonicTime now = shard.executor->clock().Now();
-  std::vector<std::shared_ptr<ClientConnection>> idle;
-  for (const auto& [number, client] : shard.clients) {
-    const ClientConnection& connection = *client.connection;
-    if (connection.idle() && now - connection.last_active() > options_.max_idle_time)
-      idle.push_back(client.connection);
-  }
-  for (const auto& connection : idle) connection->Close();
+  // A connection that is closed here leaves the map in a later turn of the event loop.
+  for (const auto& [number, client] : shard.clients) client.connection->CheckProgress(now);
+  CloseExcess(shard);
+  log::ReportSuppressedLines(now);
+  shard.upkeep = shard.executor->RunAfter(interval, [this, &shard] { LookAfter(shard); });
 }
 
 void KafkaServer::CloseExcess(Shard& shard) {
@@ -245,15 +350,16 @@ void KafkaServer::CloseExcess(Shard& shard) {
     if (client.counted && !quotas_.IsExempt(client.listener)) clients.push_back(&client);
   }
   std::sort(clients.begin(), clients.end(), [](const Client* a, const Client* b) {
-    return a->connection->last_active() < b->connection->last_active();
+    return std::pair(a->connection->is_node(), a->connection->last_active()) <
+           std::pair(b->connection->is_node(), b->connection->last_active());
   });
   for (Client* client : clients) {
     const ConnectionInfo& info = client->connection->info();
     if (!quotas_.LeaveIfExceeded(client->listener, info.client_host, limits)) return;
-    log::Info("server", "closing a connection of {}: there are more than max.connections allows",
-              info.client_host);
-    client->counted = false;
-    client->connection->Close();
+    log::LimitedWarning("server",
+                        "Closing a connection from {}, because there are more than max.connections allows.",
+                        info.client_host);
+    Evict(*client);
   }
 }
 
@@ -269,7 +375,7 @@ env::Task<void> KafkaServer::Stop() {
         if (*timer != env::kNoTimer) it->executor->Cancel(std::exchange(*timer, env::kNoTimer));
       }
       const auto clients = it->clients;
-      for (const auto& [number, client] : clients) client.connection->Close();
+      for (const auto& [number, client] : clients) client.connection->Close(CloseReason::kShutdown);
       closed->Set(true);
     });
     co_await closed->WaitForever();

@@ -12,26 +12,42 @@
 
 #include "broker/server/services.h"
 #include "lib/env/address_bytes.h"
+#include "lib/env/one_shot.h"
 #include "lib/env/sim/sim_world.h"
 #include "lib/kafka/messages/request_header.h"
 
 namespace dohle::server {
 namespace {
 
+// The client id selects the behaviour: "large" gets a response of 2 MiB, and "poll" starts a long poll.
 env::Task<std::optional<kafka::EncodedMessage>> ServeAnything(RequestContext& context, std::string_view) {
-  kafka::Writer writer;
-  writer.Int32(4);
+  if (context.client_id.starts_with("broker-") && context.connection.mark_as_node)
+    std::exchange(context.connection.mark_as_node, nullptr)();
+  if (context.client_id == "poll") {
+    if (!context.ChargeMemory(10'000)) co_return std::nullopt;
+    context.AllowNext();
+    const auto ended = std::make_shared<env::OneShot<bool>>();
+    context.end_long_poll = [signal = ended.get()] { signal->Set(true); };
+    if (!context.connection.closed) co_await ended->WaitForever();
+    context.end_long_poll = nullptr;
+  }
+  const std::string body(context.client_id == "large" ? 2 << 20 : 0, 'x');
+  kafka::Writer writer(8 + body.size());
+  writer.Int32(static_cast<int32_t>(4 + body.size()));
   writer.Int32(context.correlation_id);
+  writer.Raw(body);
   co_return writer.Finish();
 }
 
-std::string Request() {
+std::string HeartbeatFrame(std::string_view client_id = "", size_t body_bytes = 0) {
   kafka::RequestHeader header;
   header.request_api_key = static_cast<int16_t>(kafka::ApiKey::kHeartbeat);
   header.request_api_version = 3;
+  header.client_id = kafka::Text(client_id);
   kafka::Writer writer;
-  writer.Int32(static_cast<int32_t>(EncodedSize(header, 1)));
+  writer.Int32(static_cast<int32_t>(EncodedSize(header, 1) + body_bytes));
   Encode(header, 1, writer);
+  writer.Raw(std::string(body_bytes, 'x'));
   return writer.Finish().bytes;
 }
 
@@ -47,6 +63,7 @@ class KafkaServerTest : public testing::Test {
   void Start(KafkaServerOptions options) {
     options.listeners = {{"CLIENTS", {"", kClientPort}}, {"BROKERS", {"", kBrokerPort}}};
     options.inter_broker_listener = "BROKERS";
+    if (shared_listener_) options.listeners = {{"BROKERS", {"", kClientPort}}};
     options.connection_limits = [this] { return limits_; };
     server_ = std::make_unique<KafkaServer>(node_.env(), std::move(options));
     ASSERT_TRUE(server_->Start().ok());
@@ -59,6 +76,7 @@ class KafkaServerTest : public testing::Test {
     std::unique_ptr<env::Connection> stream;
     size_t received = 0;
     bool ended = false;
+    bool reads = true;
   };
   static env::Task<void> Receive(Client* client, uint16_t port) {
     env::Env& env = client->node.env();
@@ -68,14 +86,14 @@ class KafkaServerTest : public testing::Test {
     if (!stream.ok()) co_return;
     client->stream = std::move(*stream);
     std::array<char, 100> buffer;
-    while (!client->ended) {
+    while (!client->ended && client->reads) {
       const StatusOr<size_t> got = co_await env::ReadSome(*client->stream, buffer.data(), buffer.size());
       client->ended = !got.ok() || *got == 0;
       if (!client->ended) client->received += *got;
     }
   }
   static env::Task<void> Send(Client* client) {
-    const std::string request = Request();
+    const std::string request = HeartbeatFrame();
     (void)co_await env::WriteAll(*client->stream, request);
   }
 
@@ -85,6 +103,22 @@ class KafkaServerTest : public testing::Test {
     env::Spawn(*from.env().executors.front(), Receive(&client, port));
     EXPECT_TRUE(world_.RunUntil([&] { return client.stream != nullptr; }, absl::Seconds(1)));
     return client;
+  }
+  static env::Task<void> WriteBytes(Client* client, std::string bytes) {
+    (void)co_await env::WriteAll(*client->stream, bytes);
+  }
+  Client& ConnectAndWrite(std::string bytes, bool reads = true) {
+    Client& client = Connect(one_);
+    client.reads = reads;
+    env::Spawn(*one_.env().executors.front(), WriteBytes(&client, std::move(bytes)));
+    return client;
+  }
+  void StartWithLittleMemory() {
+    world_.network().set_pieces(false);
+    KafkaServerOptions options;
+    options.memory_budget_bytes = 8 << 20;
+    options.max_frame_bytes = 3 << 20;
+    Start(std::move(options));
   }
   // Sends a request. Whether it is answered within a second.
   bool IsServed(Client& client) {
@@ -107,6 +141,7 @@ class KafkaServerTest : public testing::Test {
   env::SimNode& one_ = world_.AddNode("10.0.0.1");
   env::SimNode& two_ = world_.AddNode("10.0.0.2");
   ConnectionLimits limits_;
+  bool shared_listener_ = false;  // Clients and brokers use the same listener.
   const Dispatcher dispatcher_{{{kafka::ApiKey::kHeartbeat, {3, 3}, {3, 3}, &ServeAnything}}};
   alignas(Services) char no_services_[sizeof(Services)] = {};
   std::unique_ptr<KafkaServer> server_;
@@ -243,6 +278,97 @@ TEST_F(KafkaServerTest, ClientsLeaveForOtherBrokers) {
   EXPECT_EQ(server_->connection_count(), 3);
   for (Client* client : {&busy, &broker, &newcomer}) EXPECT_TRUE(IsServed(*client));
   EXPECT_FALSE(IsServed(Connect(one_))) << "clients don't come instead of each other";
+}
+
+TEST_F(KafkaServerTest, ARequestThatTricklesIsClosed) {
+  Start({});
+  Client& client = ConnectAndWrite(HeartbeatFrame("", 100'000).substr(0, 50));
+  for (int second = 0; second < 40 && !client.ended; ++second) {
+    env::Spawn(*one_.env().executors.front(), WriteBytes(&client, "x"));
+    world_.RunFor(absl::Seconds(1));
+    EXPECT_TRUE(!client.ended || second >= 29) << "The connection was closed after " << second << " seconds.";
+  }
+  EXPECT_TRUE(client.ended);
+  EXPECT_EQ(server_->request_bytes_in_memory(), 0u);
+}
+
+TEST_F(KafkaServerTest, AnUnreadResponseIsChargedUntilItsConnectionIsClosed) {
+  Start({});
+  ConnectAndWrite(HeartbeatFrame("large"), false);
+  world_.RunFor(absl::Seconds(25));
+  EXPECT_GT(server_->request_bytes_in_memory(), 2u << 20);
+  world_.RunFor(absl::Seconds(15));
+  EXPECT_EQ(server_->connection_count(), 0);
+  EXPECT_EQ(server_->request_bytes_in_memory(), 0u);
+}
+
+TEST_F(KafkaServerTest, UnreadResponsesStayWithinTheBudget) {
+  StartWithLittleMemory();
+  for (int i = 0; i < 20; ++i) {
+    ConnectAndWrite(HeartbeatFrame("large") + HeartbeatFrame("large"), false);
+    world_.RunFor(absl::Milliseconds(20));
+    EXPECT_LT(server_->request_bytes_in_memory(), 11u << 20);
+  }
+  Client& ordinary = ConnectAndWrite(HeartbeatFrame("", 1 << 20));
+  world_.RunFor(absl::Seconds(3));
+  EXPECT_GT(ordinary.received, 0u);
+}
+
+TEST_F(KafkaServerTest, RequestsThatExceedTheBudgetTogetherAreAllServed) {
+  StartWithLittleMemory();
+  for (int i = 0; i < 12; ++i) ConnectAndWrite(HeartbeatFrame("", i % 2 == 0 ? 2'500'000 : 1'000'000));
+  world_.RunFor(absl::Seconds(20));
+  EXPECT_EQ(Served(), 12);
+}
+
+TEST_F(KafkaServerTest, StalledRequestsGiveWayToAClientWithTheSameAddress) {
+  StartWithLittleMemory();
+  for (int i = 0; i < 20; ++i) ConnectAndWrite(HeartbeatFrame("", 1'000'000).substr(0, 999'000));
+  world_.RunFor(absl::Milliseconds(500));
+  Client& ordinary = ConnectAndWrite(HeartbeatFrame("", 500'000));
+  world_.RunFor(absl::Seconds(5));
+  EXPECT_GT(ordinary.received, 0u);
+}
+
+TEST_F(KafkaServerTest, LongPollsEndWhenTheirClientDisconnects) {
+  Start({});
+  for (const size_t polls : {size_t{1}, 3 * kMostExchangesPerConnection}) {
+    std::string requests;
+    for (size_t i = 0; i < polls; ++i) requests += HeartbeatFrame("poll");
+    Client& client = ConnectAndWrite(requests);
+    world_.RunFor(absl::Seconds(1));
+    EXPECT_GT(server_->request_bytes_in_memory(), 0u);
+    client.stream->Close();
+    world_.RunFor(absl::Seconds(polls == 1 ? 1 : 30));
+    EXPECT_EQ(server_->request_bytes_in_memory(), 0u);
+    EXPECT_EQ(server_->connection_count(), 0);
+  }
+}
+
+TEST_F(KafkaServerTest, NewConnectionsReplaceOldOnesWhenDescriptorsRunOut) {
+  shared_listener_ = true;
+  KafkaServerOptions options;
+  options.max_descriptors = 20;
+  Start(std::move(options));
+  Client& follower = ConnectAndWrite(HeartbeatFrame("broker-2-fetcher-0"));
+  for (int i = 0; i < 100; ++i) ConnectAndWrite(HeartbeatFrame());
+  EXPECT_TRUE(IsServed(Connect(one_)));
+  EXPECT_LE(server_->connection_count(), 20);
+  EXPECT_TRUE(IsServed(follower));
+}
+
+TEST_F(KafkaServerTest, AFollowerIsAdmittedToASharedListenerThatIsFull) {
+  shared_listener_ = true;
+  limits_.all = 4;
+  Start({});
+  for (int i = 0; i < 600; ++i) Connect(one_);
+  Client& client = ConnectAndWrite(HeartbeatFrame("consumer"));
+  Client& follower = ConnectAndWrite(HeartbeatFrame("broker-2-fetcher-0"));
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_GT(follower.received, 0u);
+  EXPECT_EQ(client.received, 0u);
+  EXPECT_EQ(server_->connection_count(), 4);
+  EXPECT_TRUE(IsServed(follower));
 }
 
 }  // namespace

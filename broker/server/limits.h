@@ -38,17 +38,62 @@ inline constexpr uint64_t kMostCopiedBytes = 64 * 1024;
 // Reserved at once for an answer; longer ones grow.
 inline constexpr size_t kMostReservedAnswerBytes = 16 * 1024;
 
-// Request buffers of all connections together. A connection whose next request would not fit waits, unread.
-inline constexpr uint64_t kMostRequestBytes = uint64_t{256} << 20;
+// The default memory budget of the clients of a broker (queued.max.request.bytes). A separate inter-broker
+// listener has a budget of the same size.
+inline constexpr int64_t kDefaultMemoryBudgetBytes = int64_t{256} << 20;
 
-// Requests up to this size don't wait for larger ones, and have one part in so many of that memory to
-// themselves. Heartbeats are that small, and the fetches of followers.
-inline constexpr uint64_t kMostSmallRequestBytes = 64 * 1024;
-inline constexpr uint64_t kPartForSmallRequests = 8;
+// The memory budget of the controller listeners, and of the connections that are known to come from other
+// nodes.
+inline constexpr int64_t kNodeMemoryBudgetBytes = int64_t{64} << 20;
 
-// Unused incremental fetch sessions beyond this number are evicted
-// (max.incremental.fetch.session.cache.slots).
-inline constexpr size_t kMostFetchSessionPartitions = 100'000;
+// Every connection may use this much memory, however short memory is.
+inline constexpr size_t kMemoryAllowanceBytes = 4 * 1024;
+
+// A connection that holds more memory than this is not read from until its earlier requests are answered.
+inline constexpr size_t kMaxConnectionMemoryBytes = size_t{16} << 20;
+
+// This estimates the memory of the coroutines and the bookkeeping of one request.
+inline constexpr size_t kRequestOverheadBytes = 1536;
+
+// These are the boundaries of the size classes of MemoryBudget. Producers send at most 1 MiB by default.
+inline constexpr size_t kMaxSmallRequestBytes = 256 * 1024;
+inline constexpr size_t kMaxMediumRequestBytes = size_t{2} << 20;
+
+// The arrays of one decoded request may take this much memory, as kafka::DecodeLimit counts it.
+inline constexpr size_t kMaxDecodedRequestBytes = size_t{32} << 20;
+
+// A larger response closes the connection. The records of a Fetch response are not counted, because they are
+// sent from their files and fetch.max.bytes limits them.
+inline constexpr size_t kMaxEncodedResponseBytes = size_t{100} << 20;
+
+// A connection makes progress whenever it has transferred kMinProgressBytes, and also the memory that it
+// holds divided by kProgressStepsPerBuffer.
+inline constexpr size_t kMinProgressBytes = 16 * 1024;
+inline constexpr size_t kProgressStepsPerBuffer = 32;
+
+// A connection is closed if a request makes no progress for this long. The same applies to responses that
+// hold at least kLargeUnreadResponseBytes. Smaller responses may stay unread for connections.max.idle.ms,
+// because some consumers do not read from their sockets while the application processes records.
+inline constexpr absl::Duration kStallTimeout = absl::Seconds(30);
+inline constexpr size_t kLargeUnreadResponseBytes = size_t{1} << 20;
+
+// While other requests wait for memory, a connection may be closed after this long without progress. The
+// longer period applies if only requests above kMaxMediumRequestBytes wait.
+inline constexpr absl::Duration kStallGrace = absl::Seconds(1);
+inline constexpr absl::Duration kLargeRequestStallGrace = absl::Seconds(3);
+
+// The server checks the progress of all connections at this interval.
+inline constexpr absl::Duration kProgressCheckInterval = absl::Seconds(5);
+
+// Unless max.connections is set, a group of listeners keeps at most this many connections. This bounds the
+// memory of the connections themselves and of their allowances.
+inline constexpr int64_t kDefaultMaxOpenConnections = 32'768;
+
+// These limits apply to one fetch session, to all sessions if a consumer asks for more memory, and to all
+// sessions if a follower asks for more. A client whose session does not fit sends full Fetch requests.
+inline constexpr int64_t kMaxFetchSessionBytes = int64_t{32} << 20;
+inline constexpr int64_t kMaxConsumerFetchSessionsBytes = int64_t{64} << 20;
+inline constexpr int64_t kMaxFetchSessionsBytes = int64_t{96} << 20;
 
 // Client software names and versions kept for the metrics and logs are cut to this length.
 inline constexpr size_t kMostClientSoftwareChars = 100;

@@ -36,8 +36,8 @@ env::Task<void> LiveConfig::Publish(const metadata::MetadataUpdate& update) {
   if (!config.ok()) {
     ++errors_;
     log::LimitedError("config",
-               "The dynamic broker settings conflict, so only the defaults for topics are applied: {}",
-               Abbreviate(Message(config.status())));
+                      "The dynamic broker settings conflict, so only the defaults for topics are applied: {}",
+                      Abbreviate(Message(config.status())));
     // The static defaults might delete records that the dynamic defaults keep.
     auto partial = std::make_shared<LoadedConfig>(*current_.Current());
     partial->config.topic_defaults = DefaultTopicConfig(view.values());

@@ -1,72 +1,209 @@
 #include "broker/server/memory_budget.h"
 
-#include <utility>
+#include <algorithm>
+#include <vector>
 
+#include "broker/server/eviction_policy.h"
 #include "broker/server/limits.h"
 
 namespace dohle::server {
+namespace {
 
-MemoryBudget::MemoryBudget(uint64_t total_bytes)
-    : total_(total_bytes), kept_for_small_(total_bytes / kPartForSmallRequests) {}
+constexpr absl::Duration kReclaimInterval = absl::Milliseconds(100);
+// Choosing victims visits every connection, so it is not repeated for every charge.
+constexpr absl::Duration kMinUrgentReclaimInterval = absl::Milliseconds(2);
+// For this long after an urgent request, a connection is assumed to be about to free its memory.
+constexpr absl::Duration kUrgentReclaimLatency = absl::Milliseconds(50);
 
-bool MemoryBudget::IsSmall(uint64_t bytes) { return bytes <= kMostSmallRequestBytes; }
+// All levels of usage are given in eighths of the limit.
+constexpr int64_t Eighths(int64_t bytes, int64_t count) { return bytes / 8 * count; }
 
-bool MemoryBudget::Fits(uint64_t bytes) const {
-  const uint64_t all = small_.used + large_.used + bytes;
-  if (IsSmall(bytes)) return all <= total_ || small_.used + bytes <= kept_for_small_;
-  return all <= total_ - kept_for_small_ || large_.used == 0;
+constexpr int64_t kAnnouncedEighths = 3;
+constexpr int64_t kLargeWaitEighths = 2;
+constexpr int64_t kLargeOverdraftEighths = 5;
+constexpr int64_t kMediumWaitEighths = 6;
+constexpr int64_t kUrgentEighths = 9;
+constexpr int64_t kUrgentTargetEighths = 5;
+// One address may use this many eighths of each level.
+constexpr int64_t kAddressEighths = 7;
+
+}  // namespace
+
+MemoryBudget::MemoryBudget(int64_t limit_bytes, int64_t max_request_bytes)
+    : limit_bytes_(limit_bytes),
+      // A request that overdraws the budget must not become a victim for that reason alone.
+      urgent_bytes_(
+          std::max(Eighths(limit_bytes, kUrgentEighths),
+                   Eighths(limit_bytes, kLargeOverdraftEighths) + max_request_bytes + limit_bytes / 16)) {
+  auto& [small, medium, large] = classes_;
+  small.max_request_bytes = kMaxSmallRequestBytes;
+  small.wait_level_bytes = limit_bytes;
+  small.overdraft_level_bytes = urgent_bytes_;
+  medium.max_request_bytes = kMaxMediumRequestBytes;
+  medium.wait_level_bytes = Eighths(limit_bytes, kMediumWaitEighths);
+  medium.overdraft_level_bytes = limit_bytes;
+  large.max_request_bytes = INT64_MAX;
+  large.wait_level_bytes = Eighths(limit_bytes, kLargeWaitEighths);
+  large.overdraft_level_bytes = Eighths(limit_bytes, kLargeOverdraftEighths);
 }
 
-bool MemoryBudget::TakeAtOnce(uint64_t bytes) {
-  Size& size = SizeOf(bytes);
-  if (!size.waiters.empty() || !Fits(bytes)) return false;
-  size.used += bytes;
+void MemoryBudget::Join(Member& member) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  member.id_ = ++last_id_;
+  members_.emplace(member.id_, &member);
+  Address& address = addresses_[member.address];
+  ++address.members;
+  member.address_bytes_ = &address.bytes;
+}
+
+void MemoryBudget::Leave(Member& member) {
+  EndRequest(member);
+  const std::lock_guard<std::mutex> lock(mutex_);
+  Count(member, -member.bytes_.load());
+  members_.erase(member.id_);
+  const auto address = addresses_.find(member.address);
+  if (--address->second.members == 0) addresses_.erase(address);
+  Grant();
+}
+
+MemoryBudget::SizeClass& MemoryBudget::ClassOf(int64_t request_bytes) {
+  return *std::find_if(classes_.begin(), classes_.end(), [&](const SizeClass& size_class) {
+    return request_bytes <= size_class.max_request_bytes;
+  });
+}
+
+bool MemoryBudget::Fits(const Member& member, int64_t bytes, int64_t level_bytes) const {
+  return used_bytes() + bytes <= level_bytes &&
+         member.address_bytes_->load() + bytes <= Eighths(level_bytes, kAddressEighths);
+}
+
+int64_t MemoryBudget::Count(Member& member, int64_t bytes) {
+  member.bytes_ += bytes;
+  *member.address_bytes_ += bytes;
+  return used_bytes_ += bytes;
+}
+
+void MemoryBudget::Add(Member& member, int64_t bytes) {
+  const int64_t used = Count(member, bytes);
+  if (bytes < 0 && waiting_requests() > 0) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    Grant();
+  } else if (bytes > 0 && used > limit_bytes_) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    StartReclaimTimer(*member.executor);
+    const env::MonotonicTime now = member.executor->clock().Now();
+    if (used <= urgent_bytes_ || now < next_urgent_reclaim_) return;
+    next_urgent_reclaim_ = now + kMinUrgentReclaimInterval;
+    Reclaim(now, true);
+  }
+}
+
+bool MemoryBudget::TryAdd(Member& member, int64_t bytes, int64_t request_bytes) {
+  const SizeClass& size_class = ClassOf(request_bytes);
+  // Two threads may pass this check at the same time. Each then exceeds the level by at most one step.
+  if (size_class.overdrawing != &member && !Fits(member, bytes, size_class.wait_level_bytes)) return false;
+  Count(member, bytes);
   return true;
 }
 
-bool MemoryBudget::TryTake(uint64_t bytes) {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  return TakeAtOnce(bytes);
+bool MemoryBudget::TryAddAhead(Member& member, int64_t bytes) {
+  if (!Fits(member, bytes, Eighths(limit_bytes_, kAnnouncedEighths))) return false;
+  Count(member, bytes);
+  return true;
 }
 
-env::Task<void> MemoryBudget::Take(uint64_t bytes) {
+std::shared_ptr<env::OneShot<bool>> MemoryBudget::Enqueue(Member& member, int64_t bytes,
+                                                          int64_t request_bytes, int64_t missing_bytes) {
   auto granted = std::make_shared<env::OneShot<bool>>();
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    if (TakeAtOnce(bytes)) co_return;
-    SizeOf(bytes).waiters.push_back(Waiter{bytes, granted});
-  }
-  co_await granted->WaitForever();
-}
-
-void MemoryBudget::Grant(Size& size, std::vector<Granted>& granted) {
-  while (!size.waiters.empty() && Fits(size.waiters.front().bytes)) {
-    size.used += size.waiters.front().bytes;
-    granted.push_back(std::move(size.waiters.front().granted));
-    size.waiters.pop_front();
-  }
-}
-
-void MemoryBudget::Shrink(uint64_t taken, uint64_t kept) {
-  std::vector<Granted> granted;
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    SizeOf(taken).used -= taken;
-    SizeOf(kept).used += kept;
-    Grant(small_, granted);
-    Grant(large_, granted);
-  }
-  for (const Granted& one : granted) one->Set(true);
-}
-
-size_t MemoryBudget::waiting() const {
   const std::lock_guard<std::mutex> lock(mutex_);
-  return small_.waiters.size() + large_.waiters.size();
+  member.missing_bytes_ = missing_bytes;
+  ClassOf(request_bytes)
+      .waiters.emplace(std::pair(missing_bytes, member.id_), Waiter{&member, bytes, granted});
+  ++waiting_requests_;
+  Grant();
+  if (waiting_requests() > 0) StartReclaimTimer(*member.executor);
+  return granted;
 }
 
-uint64_t MemoryBudget::used() const {
+void MemoryBudget::EndRequest(Member& member) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  return small_.used + large_.used;
+  for (SizeClass& size_class : classes_) {
+    if (size_class.overdrawing == &member) size_class.overdrawing = nullptr;
+    const auto waiter = size_class.waiters.find(std::pair(member.missing_bytes_, member.id_));
+    if (waiter == size_class.waiters.end()) continue;
+    waiter->second.granted->Set(false);
+    size_class.waiters.erase(waiter);
+    --waiting_requests_;
+  }
+  Grant();
+}
+
+void MemoryBudget::Grant() {
+  for (SizeClass& size_class : classes_) {
+    while (!size_class.waiters.empty()) {
+      const Waiter& first = size_class.waiters.begin()->second;
+      if (!Fits(*first.member, first.bytes, size_class.wait_level_bytes)) {
+        if (size_class.overdrawing != nullptr || used_bytes() > size_class.overdraft_level_bytes) break;
+        size_class.overdrawing = first.member;
+      }
+      Count(*first.member, first.bytes);
+      first.granted->Set(true);
+      size_class.waiters.erase(size_class.waiters.begin());
+      --waiting_requests_;
+    }
+  }
+}
+
+void MemoryBudget::StartReclaimTimer(env::Executor& executor) {
+  if (std::exchange(timer_running_, true)) return;
+  executor.RunAfter(kReclaimInterval, [weak = weak_from_this(), &executor] {
+    if (const auto self = weak.lock()) self->OnReclaimTimer(executor);
+  });
+}
+
+void MemoryBudget::OnReclaimTimer(env::Executor& executor) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  timer_running_ = false;
+  if (waiting_requests() == 0 && used_bytes() <= limit_bytes_) return;
+  Reclaim(executor.clock().Now(), used_bytes() > urgent_bytes_);
+  StartReclaimTimer(executor);
+}
+
+void MemoryBudget::Reclaim(env::MonotonicTime now, bool urgent) {
+  const auto& [small, medium, large] = classes_;
+  const bool only_large_requests_wait =
+      small.waiters.empty() && medium.waiters.empty() && used_bytes() <= limit_bytes_;
+  absl::Duration grace = only_large_requests_wait ? kLargeRequestStallGrace : kStallGrace;
+  int64_t needed_bytes = limit_bytes_ / 2;
+  if (urgent) {
+    grace = absl::ZeroDuration();
+    needed_bytes = used_bytes() - Eighths(limit_bytes_, kUrgentTargetEighths);
+  }
+
+  std::vector<Member*> candidates;
+  std::vector<MemoryHolder> holders;
+  for (const auto& [id, member] : members_) {
+    MemoryHolder holder;
+    holder.bytes = member->bytes_.load();
+    if (holder.bytes == 0) continue;
+    const env::MonotonicTime stalled_since = member->stalled_since.load(std::memory_order_relaxed);
+    if (stalled_since < now) holder.stalled_for = now - stalled_since;
+    // A connection that cannot free its memory must not be chosen again and again instead of others.
+    if (member->asked_at_ && now - *member->asked_at_ < (urgent ? kUrgentReclaimLatency : kStallGrace)) {
+      holder.stalled_for = -absl::InfiniteDuration();
+      if (urgent) needed_bytes -= holder.bytes;
+    }
+    for (const SizeClass& size_class : classes_) {
+      if (!urgent && size_class.overdrawing == member) holder.blocks_others = !size_class.waiters.empty();
+    }
+    candidates.push_back(member);
+    holders.push_back(holder);
+  }
+  for (const size_t index : ChooseMemoryVictims(holders, needed_bytes, grace)) {
+    Member& victim = *candidates[index];
+    victim.asked_at_ = now;
+    victim.executor->Post([reclaim = victim.reclaim, urgent] { reclaim(urgent); });
+  }
 }
 
 }  // namespace dohle::server

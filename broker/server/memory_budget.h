@@ -1,63 +1,134 @@
-// A number of bytes that all request buffers together may take. Who asks for more than is left waits until
-// others have given back.
+// The memory that a group of connections shares for requests, long polls and responses. Connections use the
+// budget through their MemoryAccount. docs/robustness.md describes the policy for administrators.
 //
-// Small requests don't queue behind large ones, and a part is kept for them: what large ones wait for may
-// depend on small ones. Records are committed by the fetches of followers, and who can't send its heartbeat
-// is taken for dead. One large request is let in whatever is taken, so that none waits for ever.
+// The budget reacts to a shortage in four steps:
+//  1. A request that is being received waits before its buffer grows. Large requests wait at a lower level of
+//     usage than small ones, and one address cannot use all of any level. The waiting request with the fewest
+//     missing bytes continues first.
+//  2. One request of each size class may overdraw the budget until it is complete. Partly received requests
+//     therefore cannot deadlock each other.
+//  3. While requests wait, the connections that hold much memory and make no progress are asked to free it.
+//  4. Responses are charged after they have been built, so they can exceed the limit. Well above the limit,
+//     connections are asked to free memory without a grace period, and finally exhausted() becomes true.
 //
-// Any thread.
+// The class is thread-safe and must be owned by a shared_ptr. Charging and releasing take no lock unless
+// memory is short.
 #pragma once
 
+#include <array>
+#include <atomic>
 #include <cstdint>
-#include <deque>
+#include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
-#include <vector>
+#include <optional>
+#include <string>
+#include <utility>
 
+#include "lib/env/clock.h"
+#include "lib/env/executor.h"
 #include "lib/env/one_shot.h"
-#include "lib/env/task.h"
 
 namespace dohle::server {
 
-class MemoryBudget {
+class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
  public:
-  explicit MemoryBudget(uint64_t total_bytes);
+  // The budget's view of one connection.
+  class Member {
+   public:
+    // These fields are set before Join() and do not change afterwards.
+    std::string address;
+    env::Executor* executor = nullptr;
+    // Runs on `executor` to ask the connection to free its memory, possibly after Leave(). If `urgent` is
+    // false, the connection is only expected to do so if it is still stalled.
+    std::function<void(bool urgent)> reclaim;
 
-  // Takes `bytes`, waiting for them if it must. FIFO among the small (kMostSmallRequestBytes) and among the
-  // large.
-  env::Task<void> Take(uint64_t bytes);
-  // The same without waiting; false if it would have to.
-  bool TryTake(uint64_t bytes);
-  void GiveBack(uint64_t bytes) { Shrink(bytes, 0); }
-  // Of `taken` bytes, as they were taken at once, no more than `kept` are needed.
-  void Shrink(uint64_t taken, uint64_t kept);
+    // The connection sets this to the time of its last progress, or to Max() if it is not waiting.
+    std::atomic<env::MonotonicTime> stalled_since{env::MonotonicTime::Max()};
 
-  uint64_t used() const;
-  size_t waiting() const;  // who wait
+   private:
+    friend class MemoryBudget;
+
+    std::atomic<int64_t> bytes_{0};
+    std::atomic<int64_t>* address_bytes_ = nullptr;
+    // The budget's mutex guards the remaining fields.
+    uint64_t id_ = 0;
+    std::optional<env::MonotonicTime> asked_at_;
+    int64_t missing_bytes_ = 0;  // This is a part of the member's key while it waits.
+  };
+
+  // `max_request_bytes` is the size of the largest request that must be able to complete.
+  MemoryBudget(int64_t limit_bytes, int64_t max_request_bytes);
+
+  // A member must stay at the same address from Join() until Leave(). Leave() releases all of its bytes. The
+  // functions that take a member must be called on that member's executor.
+  void Join(Member& member);
+  void Leave(Member& member);
+
+  // Charges `bytes` unconditionally, or releases them if the number is negative.
+  void Add(Member& member, int64_t bytes);
+
+  // Charges `bytes` of a request of `request_bytes` if they fit, and returns whether it did.
+  bool TryAdd(Member& member, int64_t bytes, int64_t request_bytes);
+
+  // Like TryAdd(), but for bytes that have only been announced. It succeeds only while memory is plentiful.
+  bool TryAddAhead(Member& member, int64_t bytes);
+
+  // Queues the member for `bytes` of a request of `request_bytes`, of which `missing_bytes` have no buffer
+  // yet. The result becomes true when the bytes have been charged, and false after EndRequest().
+  std::shared_ptr<env::OneShot<bool>> Enqueue(Member& member, int64_t bytes, int64_t request_bytes,
+                                              int64_t missing_bytes);
+
+  // Reports that a request for which Enqueue() was called is complete or abandoned.
+  void EndRequest(Member& member);
+
+  int64_t limit_bytes() const { return limit_bytes_; }
+  int64_t used_bytes() const { return used_bytes_.load(); }
+  int64_t waiting_requests() const { return waiting_requests_.load(); }
+  // Returns whether usage is so far above the limit that connections must not keep any more memory.
+  bool exhausted() const { return used_bytes() > urgent_bytes_ + limit_bytes_ / 8; }
 
  private:
-  using Granted = std::shared_ptr<env::OneShot<bool>>;
   struct Waiter {
-    uint64_t bytes;
-    Granted granted;
+    Member* member;
+    int64_t bytes;
+    std::shared_ptr<env::OneShot<bool>> granted;
   };
-  struct Size {
-    uint64_t used = 0;
-    std::deque<Waiter> waiters;
+  struct SizeClass {
+    int64_t max_request_bytes = 0;
+    int64_t wait_level_bytes = 0;       // Requests wait if usage would exceed this level.
+    int64_t overdraft_level_bytes = 0;  // No request may start to overdraw above this level.
+    std::atomic<Member*> overdrawing{nullptr};
+    std::map<std::pair<int64_t, uint64_t>, Waiter> waiters;  // The key is the missing bytes and the id.
+  };
+  struct Address {
+    std::atomic<int64_t> bytes{0};
+    int64_t members = 0;
   };
 
-  static bool IsSmall(uint64_t bytes);
-  Size& SizeOf(uint64_t bytes) { return IsSmall(bytes) ? small_ : large_; }
-  // With the lock.
-  bool Fits(uint64_t bytes) const;
-  bool TakeAtOnce(uint64_t bytes);
-  void Grant(Size& size, std::vector<Granted>& granted);
+  SizeClass& ClassOf(int64_t request_bytes);
+  bool Fits(const Member& member, int64_t bytes, int64_t level_bytes) const;
+  int64_t Count(Member& member, int64_t bytes);
+  void OnReclaimTimer(env::Executor& executor);
 
-  const uint64_t total_;
-  const uint64_t kept_for_small_;
-  mutable std::mutex mutex_;
-  Size small_;
-  Size large_;
+  // These functions require the mutex.
+  void Grant();
+  void StartReclaimTimer(env::Executor& executor);
+  void Reclaim(env::MonotonicTime now, bool urgent);
+
+  const int64_t limit_bytes_;
+  const int64_t urgent_bytes_;
+  std::atomic<int64_t> used_bytes_{0};
+  std::atomic<int64_t> waiting_requests_{0};
+
+  std::mutex mutex_;
+  std::array<SizeClass, 3> classes_;  // The class of the smallest requests comes first.
+  std::map<uint64_t, Member*> members_;
+  std::map<std::string, Address> addresses_;
+  uint64_t last_id_ = 0;
+  bool timer_running_ = false;
+  env::MonotonicTime next_urgent_reclaim_;
 };
 
 }  // namespace dohle::server

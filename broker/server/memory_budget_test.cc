@@ -2,75 +2,132 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
+#include <memory>
+#include <string>
 #include <vector>
 
 #include "broker/server/limits.h"
+#include "broker/server/memory_account.h"
 #include "lib/env/sim/sim_world.h"
 
 namespace dohle::server {
 namespace {
 
-constexpr uint64_t kTotal = 16 * kMostSmallRequestBytes;
-constexpr uint64_t kSmall = kMostSmallRequestBytes;
-constexpr uint64_t kLarge = 4 * kMostSmallRequestBytes;
-
 class MemoryBudgetTest : public testing::Test {
  protected:
-  // Notes the bytes once they are granted.
-  static env::Task<void> Take(MemoryBudget* budget, uint64_t bytes, std::vector<uint64_t>* granted) {
-    co_await budget->Take(bytes);
-    granted->push_back(bytes);
+  static constexpr size_t kMiB = 1 << 20;
+  static constexpr size_t kLimit = 64 * kMiB;
+
+  struct Peer {
+    Peer(std::shared_ptr<MemoryBudget> budget, std::string address, env::Executor& executor)
+        : account(std::move(budget), std::move(address), executor) {
+      account.OnReclaim([this](bool urgent) { reclaims.push_back(urgent); });
+    }
+    MemoryAccount account;
+    std::vector<bool> results;   // These are the results of ChargeForRequest().
+    std::vector<bool> reclaims;  // These are the arguments of the requests to free memory.
+  };
+
+  ~MemoryBudgetTest() override { node_.Crash(env::SimNode::Death::kProcess); }
+
+  Peer& Add(std::string address = "10.0.0.1") { return peers_.emplace_back(budget_, address, executor_); }
+
+  template <typename Function>
+  void OnExecutor(Function function) {
+    executor_.Post(std::move(function));
+    world_.RunFor(absl::Milliseconds(10));
   }
-  void Begin(uint64_t bytes) {
-    env::Spawn(*node_.env().executors.front(), Take(&budget_, bytes, &granted_));
-    world_.RunUntilIdle();
+  static env::Task<void> ChargeAndRecord(Peer* peer, size_t bytes, size_t request_bytes) {
+    const bool charged = co_await peer->account.ChargeForRequest(bytes, request_bytes, request_bytes);
+    peer->results.push_back(charged);
   }
-  void GiveBack(uint64_t bytes) {
-    budget_.GiveBack(bytes);
-    world_.RunUntilIdle();
+  // Returns whether the charge succeeds without waiting.
+  bool Request(Peer& peer, size_t bytes, size_t request_bytes) {
+    const size_t before = peer.results.size();
+    OnExecutor([&] { env::Spawn(executor_, ChargeAndRecord(&peer, bytes, request_bytes)); });
+    return peer.results.size() > before;
   }
 
   env::SimWorld world_{1};
   env::SimNode& node_ = world_.AddNode("node");
-  MemoryBudget budget_{kTotal};
-  std::vector<uint64_t> granted_;
+  env::Executor& executor_ = *node_.env().executors.front();
+  const std::shared_ptr<MemoryBudget> budget_ = std::make_shared<MemoryBudget>(kLimit, 20 * kMiB);
+  std::deque<Peer> peers_;
 };
 
-using Bytes = std::vector<uint64_t>;
-
-TEST_F(MemoryBudgetTest, SmallRequestsPassTheLargeOnesThatWait) {
-  for (int i = 0; i < 3; ++i) ASSERT_TRUE(budget_.TryTake(kLarge));
-  Begin(kLarge);
-  Begin(kLarge + 1);
-  EXPECT_EQ(budget_.waiting(), 2u);
-  Begin(kSmall);
-  EXPECT_EQ(granted_, Bytes{kSmall});
-  GiveBack(kLarge);
-  GiveBack(kSmall);
-  EXPECT_EQ(granted_, (Bytes{kSmall, kLarge})) << "in the order of asking";
-  GiveBack(kLarge);
-  EXPECT_EQ(granted_, (Bytes{kSmall, kLarge, kLarge + 1}));
-  EXPECT_EQ(budget_.waiting(), 0u);
+TEST_F(MemoryBudgetTest, TheAllowanceIsAlwaysAvailable) {
+  Peer& hog = Add();
+  OnExecutor([&] { hog.account.Charge(2 * kLimit); });
+  EXPECT_TRUE(Request(Add(), kMemoryAllowanceBytes, kMemoryAllowanceBytes));
+  EXPECT_FALSE(Request(Add(), kMemoryAllowanceBytes + 1, kMemoryAllowanceBytes + 1));
 }
 
-TEST_F(MemoryBudgetTest, OneThatIsLargerThanEverythingIsLetInAlone) {
-  ASSERT_TRUE(budget_.TryTake(kSmall));
-  ASSERT_TRUE(budget_.TryTake(2 * kTotal));
-  EXPECT_FALSE(budget_.TryTake(kLarge));
-  EXPECT_TRUE(budget_.TryTake(kSmall)) << "small ones have their part all the same";
-  EXPECT_FALSE(budget_.TryTake(kSmall));
-  GiveBack(2 * kTotal);
-  EXPECT_TRUE(budget_.TryTake(kLarge));
+TEST_F(MemoryBudgetTest, OneOfThePartialRequestsCanAlwaysFinish) {
+  Peer& first = Add();
+  Peer& second = Add();
+  ASSERT_TRUE(Request(first, 7 * kMiB, 20 * kMiB));
+  ASSERT_TRUE(Request(second, 7 * kMiB, 20 * kMiB));
+  EXPECT_TRUE(Request(first, 13 * kMiB, 20 * kMiB));
+  EXPECT_FALSE(Request(second, 13 * kMiB, 20 * kMiB));
+  EXPECT_TRUE(Request(Add(), kMiB, kMiB)) << "Typical requests do not queue behind large ones.";
+  OnExecutor([&] {
+    first.account.EndRequest();
+    first.account.Release(20 * kMiB);
+  });
+  EXPECT_EQ(second.results, (std::vector<bool>{true, true}));
+  EXPECT_EQ(budget_->used_bytes(), static_cast<int64_t>(21 * kMiB));
 }
 
-TEST_F(MemoryBudgetTest, WhatIsNeededNoMoreIsForOthers) {
-  for (int i = 0; i < 3; ++i) ASSERT_TRUE(budget_.TryTake(kLarge));
-  Begin(kLarge);
-  EXPECT_EQ(granted_, Bytes{});
-  budget_.Shrink(kLarge, 100);
-  world_.RunUntilIdle();
-  EXPECT_EQ(granted_, Bytes{kLarge});
-  EXPECT_EQ(budget_.used(), 3 * kLarge + 100);
+TEST_F(MemoryBudgetTest, OneAddressCannotUseEverything) {
+  int granted = 0;
+  while (Request(Add(), kMiB, kMiB)) ++granted;
+  EXPECT_EQ(granted, 43) << "The address gets 7/8 of 48 MiB, and one request overdraws.";
+  EXPECT_TRUE(Request(Add("10.0.0.2"), kMiB, kMiB));
+}
+
+TEST_F(MemoryBudgetTest, AnAbandonedRequestStopsWaiting) {
+  while (Request(Add(), kMiB, kMiB)) continue;
+  OnExecutor([&] { peers_.back().account.EndRequest(); });
+  EXPECT_EQ(peers_.back().results, std::vector<bool>{false});
+  EXPECT_EQ(budget_->waiting_requests(), 0);
+}
+
+TEST_F(MemoryBudgetTest, StalledHoldersAreAskedToFreeMemoryOnlyWhenOthersWait) {
+  Peer& stalled = Add();
+  OnExecutor([&] {
+    stalled.account.Charge(40 * kMiB);
+    stalled.account.BeginWait(MemoryAccount::Wait::kOutput);
+  });
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_TRUE(stalled.reclaims.empty());
+  while (Request(Add(), kMiB, kMiB)) continue;
+  world_.RunFor(absl::Milliseconds(200));
+  EXPECT_EQ(stalled.reclaims, std::vector<bool>{false});
+  EXPECT_TRUE(peers_[1].reclaims.empty());
+}
+
+TEST_F(MemoryBudgetTest, FarAboveTheLimitThereIsNoGracePeriod) {
+  Peer& small = Add();
+  Peer& large = Add();
+  OnExecutor([&] {
+    small.account.Charge(kMiB);
+    large.account.Charge(2 * kLimit);
+  });
+  EXPECT_EQ(large.reclaims, std::vector<bool>{true});
+  EXPECT_TRUE(small.reclaims.empty());
+  EXPECT_TRUE(budget_->exhausted());
+}
+
+TEST_F(MemoryBudgetTest, ATrickleIsNotProgress) {
+  constexpr auto kInput = MemoryAccount::Wait::kInput;
+  Peer& peer = Add();
+  OnExecutor([&] { peer.account.BeginWait(kInput); });
+  world_.RunFor(absl::Seconds(5));
+  OnExecutor([&] { peer.account.AddProgress(kInput, 100); });
+  EXPECT_GE(peer.account.StalledFor(kInput, executor_.clock().Now()), absl::Seconds(5));
+  OnExecutor([&] { peer.account.AddProgress(kInput, kMinProgressBytes); });
+  EXPECT_LT(peer.account.StalledFor(kInput, executor_.clock().Now()), absl::Seconds(1));
 }
 
 }  // namespace

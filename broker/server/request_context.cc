@@ -1,7 +1,10 @@
 #include "broker/server/request_context.h"
 
 #include "broker/server/frame_reader.h"
+#include "broker/server/limits.h"
+#include "broker/server/memory_account.h"
 #include "lib/base/check.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::server {
 
@@ -15,6 +18,24 @@ std::span<char> RequestContext::Writable(std::string_view part) const {
   if (part.empty()) return {};
   DOHLE_CHECK(part.data() >= frame_.data() && part.data() + part.size() <= frame_.data() + frame_.size());
   return frame_.subspan(static_cast<size_t>(part.data() - frame_.data()), part.size());
+}
+
+bool RequestContext::ChargeMemory(size_t bytes) {
+  if (connection.memory == nullptr) return true;
+  connection.memory->Charge(bytes);
+  charged_bytes_ += bytes;
+  if (bytes <= kMemoryAllowanceBytes || !connection.memory->must_not_keep_memory()) return true;
+  log::LimitedWarning("server",
+                      "Closing the connection from {}. Its request needs {} more bytes, but the memory for "
+                      "requests (queued.max.request.bytes) is exhausted.",
+                      connection.client_host, bytes);
+  Unanswered();
+  CloseConnection(CloseReason::kMemory);
+  return false;
+}
+
+void RequestContext::ReleaseMemory() {
+  if (charged_bytes_ > 0) connection.memory->Release(std::exchange(charged_bytes_, 0));
 }
 
 void RequestContext::FreeFrame(size_t kept) {

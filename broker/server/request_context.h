@@ -6,12 +6,14 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "broker/server/close_reason.h"
 #include "broker/server/metrics/request_metrics_table.h"
 #include "lib/env/clock.h"
 
@@ -19,6 +21,7 @@ namespace dohle::server {
 
 class Dispatcher;
 class Frame;
+class MemoryAccount;
 struct Services;
 
 // What stays the same over the life of a connection, but for the software name, which ApiVersions brings.
@@ -29,7 +32,12 @@ struct ConnectionInfo {
   std::string listener_name;   // that it came in on
   std::string software_name;
   std::string software_version;
-  std::function<void()> on_end;  // if set, called once when the connection has ended
+  std::function<void()> on_end;     // if set, called once when the connection has ended
+  bool closed = false;              // A handler must not start a long poll once this is true.
+  MemoryAccount* memory = nullptr;  // Requests charge their memory here. It is null in tests of handlers.
+  // Moves the connection to the resources that are reserved for other nodes. It is empty once that has
+  // happened. It must be called before RequestContext::AllowNext().
+  std::function<void()> mark_as_node;
 };
 
 class RequestContext {
@@ -38,6 +46,9 @@ class RequestContext {
       : services(all_services), connection(info), received_at(now), frame_(frame) {}
   // The same with a frame that a handler may free. It outlives the context, and stays where it is.
   RequestContext(Services& all_services, ConnectionInfo& info, Frame& frame, env::MonotonicTime now);
+  RequestContext(const RequestContext&) = delete;
+  RequestContext& operator=(const RequestContext&) = delete;
+  ~RequestContext() { ReleaseMemory(); }
 
   Services& services;
   ConnectionInfo& connection;
@@ -74,8 +85,24 @@ class RequestContext {
   bool unanswered() const { return unanswered_; }
 
   // The connection is closed, after what was answered before has been sent.
-  void CloseConnection() { close_ = true; }
-  bool close_connection() const { return close_; }
+  void CloseConnection(CloseReason reason = CloseReason::kRequestFailed) { close_reason_ = reason; }
+  bool close_connection() const { return close_reason_.has_value(); }
+  std::optional<CloseReason> close_reason() const { return close_reason_; }
+
+  // Charges memory that the request needs besides its frame to the connection, until the request is answered.
+  // If memory is exhausted, the function closes the connection and returns false. The handler must then
+  // return at once.
+  [[nodiscard]] bool ChargeMemory(size_t bytes);
+  // Releases everything that ChargeMemory() has charged.
+  void ReleaseMemory();
+
+  // A handler sets this function while it waits in a long poll. The connection calls it to end the wait
+  // early, for example because the client has disconnected. It must not resume the handler inline.
+  std::function<void()> end_long_poll;
+
+  // Frees the frame and the decoded request, which must not be used afterwards. The function is set only for
+  // JoinGroup and SyncGroup, which wait for other members for as long as those members like.
+  std::function<void()> discard_request;
 
   // The whole request, header and body.
   std::string_view frame() const { return {frame_.data(), frame_.size()}; }
@@ -94,7 +121,8 @@ class RequestContext {
   bool next_allowed_ = false;
   std::function<void()> on_next_allowed_;
   bool unanswered_ = false;
-  bool close_ = false;
+  std::optional<CloseReason> close_reason_;
+  size_t charged_bytes_ = 0;
   std::vector<std::shared_ptr<const void>> kept_;
 };
 

@@ -22,6 +22,7 @@
 #include "broker/server/request_context.h"
 #include "lib/base/log.h"
 #include "lib/env/task.h"
+#include "lib/kafka/decode_limit.h"
 #include "lib/kafka/messages/response_header.h"
 #include "lib/kafka/reader.h"
 #include "lib/kafka/writer.h"
@@ -31,45 +32,71 @@ namespace dohle::server {
 // Says in the log why the bytes were no request, and closes the connection as Kafka does.
 void RefuseMalformed(RequestContext& context, kafka::ApiKey key, std::string_view reason);
 
+// Logs that a response of `bytes` is too large to be sent, and closes the connection.
+void RefuseLargeResponse(RequestContext& context, kafka::ApiKey key, size_t bytes);
+
+// Encodes the size, the header and `response`. Returns nothing and closes the connection if the response is
+// too large. Handlers limit their own responses, so this is only the last line of defence.
 template <typename Response>
-kafka::EncodedMessage EncodeResponse(kafka::ApiKey key, int16_t version, int32_t correlation_id,
-                                     const Response& response) {
+std::optional<kafka::EncodedMessage> EncodeResponse(RequestContext& context, kafka::ApiKey key,
+                                                    int16_t version, const Response& response) {
   kafka::ResponseHeader header;
-  header.correlation_id = correlation_id;
+  header.correlation_id = context.correlation_id;
   const int16_t header_version = kafka::ResponseHeaderVersion(key, version);
   const size_t size = EncodedSize(header, header_version) + EncodedSize(response, version);
-  // What is spliced in counts for the size, not for the buffer.
-  kafka::Writer writer(std::min(size + sizeof(int32_t), kMostReservedAnswerBytes));
+  // The records of a Fetch response count towards the size, but they are not copied into the buffer.
+  const bool has_records = key == kafka::ApiKey::kFetch;
+  if (size > (has_records ? size_t{INT32_MAX} : kMaxEncodedResponseBytes)) {
+    RefuseLargeResponse(context, key, size);
+    return std::nullopt;
+  }
+  const size_t framed_size = size + sizeof(int32_t);
+  kafka::Writer writer(has_records ? std::min(framed_size, kMostReservedAnswerBytes) : framed_size);
   writer.Int32(static_cast<int32_t>(size));
   Encode(header, header_version, writer);
   Encode(response, version, writer);
   return writer.Finish();
 }
 
+// Decodes `body` and returns the memory that the arrays of `request` take, in bytes. Returns nothing and
+// closes the connection if the request is malformed or needs too much memory. Like Kafka, the function
+// ignores bytes that follow the request.
+template <typename Request>
+std::optional<size_t> DecodeRequest(RequestContext& context, std::string_view body, Request* request) {
+  kafka::DecodeLimit limit(kMaxDecodedRequestBytes);
+  kafka::Reader reader(body);
+  const Status decoded = Decode(reader, context.api_version, request);
+  if (decoded.ok()) return limit.used_bytes();
+  RefuseMalformed(context, Request::kApiKey, Message(decoded));
+  return std::nullopt;
+}
+
 template <typename Handler>
 env::Task<std::optional<kafka::EncodedMessage>> ServeApi(RequestContext& context, std::string_view body) {
+  constexpr kafka::ApiKey kKey = Handler::Request::kApiKey;
   typename Handler::Request request;
-  kafka::Reader reader(body);
-  // What lies behind the request is left alone, as Kafka does.
-  Status decoded = Decode(reader, context.api_version, &request);
-  if (!decoded.ok()) {
-    RefuseMalformed(context, Handler::Request::kApiKey, Message(decoded));
-    co_return std::nullopt;
+  const std::optional<size_t> decoded_bytes = DecodeRequest(context, body, &request);
+  if (!decoded_bytes || !context.ChargeMemory(*decoded_bytes)) co_return std::nullopt;
+  if constexpr (kKey == kafka::ApiKey::kJoinGroup || kKey == kafka::ApiKey::kSyncGroup) {
+    context.discard_request = [&context, &request] {
+      request = typename Handler::Request();
+      context.FreeFrame(0);
+      context.ReleaseMemory();
+    };
   }
   typename Handler::Response response = co_await Handler::Handle(context, request);
+  // A forwarded request may be served several times, and its charges must not add up.
+  context.ReleaseMemory();
   if (context.metrics != nullptr || context.tally_errors) TallyErrors(response, context.errors);
   if (context.unanswered()) co_return std::nullopt;
-  co_return EncodeResponse(Handler::Request::kApiKey, context.api_version, context.correlation_id, response);
+  co_return EncodeResponse(context, kKey, context.api_version, response);
 }
 
 // Returns whether `body` is a valid request. If it is not, the connection is closed.
 template <typename Request>
 bool AcceptRequest(RequestContext& context, std::string_view body) {
   Request request;
-  kafka::Reader reader(body);
-  const Status decoded = Decode(reader, context.api_version, &request);
-  if (!decoded.ok()) RefuseMalformed(context, Request::kApiKey, Message(decoded));
-  return decoded.ok();
+  return DecodeRequest(context, body, &request).has_value();
 }
 
 // Serves an API of the active controller. See ServeOnActiveController().

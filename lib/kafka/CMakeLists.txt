@@ -49,7 +49,7 @@ join_messages(frequent_messages)
 join_messages(other_messages)
 
 dohle_library(kafka_encoding
-  SRCS message_source.cc metadata_frame.cc reader.cc records.cc writer.cc
+  SRCS decode_limit.cc message_source.cc metadata_frame.cc reader.cc records.cc writer.cc
   DEPS base env)
 dohle_library(kafka_other_messages PROFILE compact
   SRCS ${other_messages}
@@ -71,7 +71,7 @@ dohle_library(kafka_inspection PROFILE tool
   DEPS kafka)
 
 dohle_test(kafka_test
-  SRCS codec_test.cc compression_test.cc compressor_test.cc error_code_test.cc malformed_test.cc messages_test.cc record_batch_test.cc text_test.cc
+  SRCS codec_test.cc compression_test.cc compressor_test.cc decode_limit_test.cc error_code_test.cc malformed_test.cc messages_test.cc record_batch_test.cc text_test.cc
   DEPS kafka_inspection)
 
 dohle_fuzz(kafka_messages_fuzz SRCS messages_fuzz.cc DEPS kafka_inspection)

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "lib/base/status.h"
+#include "lib/kafka/decode_limit.h"
 
 namespace dohle::kafka {
 namespace {
@@ -129,6 +130,10 @@ int64_t Reader::ArrayLength(bool flexible, bool nullable, size_t min_element_siz
   const size_t memory = static_cast<size_t>(length) * element_memory;
   if (memory > memory_left_) {
     Fail("arrays have more elements than a message of this size may have");
+    return kNull;
+  }
+  if (!DecodeLimit::ChargeArray(static_cast<size_t>(length), element_memory)) {
+    Fail("arrays need more memory than one request may use");
     return kNull;
   }
   memory_left_ -= memory;

@@ -326,7 +326,9 @@ env::Task<void> ReadOrWait(RequestContext& context, const FetchRequest& request,
   const env::Clock& clock = context.services.env.clock;
   const env::MonotonicTime began = clock.Now();
   ++context.services.waiting.fetches;
-  co_await waiter->WaitFor(PatienceOf(context, request, look));
+  context.end_long_poll = [poll_waiter = waiter.get()] { poll_waiter->Wake(); };
+  if (!context.connection.closed) co_await waiter->WaitFor(PatienceOf(context, request, look));
+  context.end_long_poll = nullptr;
   --context.services.waiting.fetches;
   context.remote_us = absl::ToInt64Microseconds(clock.Now() - began);
   const ServerMetrics& metrics = context.services.metrics;
@@ -434,6 +436,23 @@ void AddToResponse(Item& item, bool read_committed, FetchResponse* response) {
   response->responses.back().partitions.push_back(ToAnswer(item, read_committed));
 }
 
+// Moves the connection to the reserved resources if the reader is a registered broker.
+void RecognizeFollower(RequestContext& context, const FetchReader& reader) {
+  if (!reader.follows() || !context.connection.mark_as_node) return;
+  const metadata::ImagePtr image = context.services.metadata.Current();
+  const metadata::BrokerRegistration* broker = image->cluster.Broker(reader.follower);
+  if (broker == nullptr || reader.follower == context.services.node_id) return;
+  // Requests before version 15 do not carry the broker epoch.
+  if (context.api_version >= kFirstVersionWithReplicaState && reader.broker_epoch != broker->epoch) return;
+  std::exchange(context.connection.mark_as_node, nullptr)();
+}
+
+size_t MemoryOfItems(const std::vector<FetchPartitionRequest>& requested) {
+  size_t bytes = requested.size() * sizeof(Item);
+  for (const FetchPartitionRequest& one : requested) bytes += one.key.topic.size();
+  return bytes;
+}
+
 }  // namespace
 
 int32_t ReplicaIdOf(const FetchRequest& request, int16_t version) {
@@ -448,14 +467,18 @@ env::Task<FetchResponse> FetchHandler::Handle(RequestContext& context, const Fet
   const bool counted = replica_id != kafka::kDebuggingReplicaId;
   if (counted) context.CountFetchBy(replica_id);
   const FetchReader reader = ReaderOf(context, request);
+  RecognizeFollower(context, reader);
   SessionUse use = co_await OpenSession(context.services.fetch_sessions, request, reader);
   std::vector<FetchPartitionRequest> requested;
   FetchPoll poll = BeginPoll(context, request);
   if (use.error == ErrorCode::kNone) requested = co_await ThroughSession(use, request, reader, &poll);
   if (use.error != ErrorCode::kNone) {
+    if (use.error == ErrorCode::kFetchSessionIdNotFound && use.session != nullptr)
+      co_await context.services.fetch_sessions.Remove(use.session->id());
     response.error_code = Code(use.error);
     co_return response;
   }
+  if (!context.ChargeMemory(MemoryOfItems(requested))) co_return response;
   if (use.session != nullptr && !request.forgotten_topics_data.empty())
     co_await StopTelling(context, request, reader.uses_topic_ids, poll.listener);
   if (use.session == nullptr && requested.size() > 1) co_await MergeRepeatedPartitions(requested);

@@ -30,7 +30,8 @@ env::Task<kafka::JoinGroupResponse> JoinGroupHandler::Handle(RequestContext& con
   // What takes time here is other members.
   const env::Clock& clock = context.services.env.clock;
   const env::MonotonicTime began = clock.Now();
-  auto response = co_await context.services.groups.JoinGroup(origin, request, context.api_version);
+  auto response = co_await context.services.groups.JoinGroup(origin, request, context.api_version,
+                                                             context.discard_request);
   context.remote_us = absl::ToInt64Microseconds(clock.Now() - began);
   FitProtocolName(context.api_version, &response);
   co_return response;

@@ -182,7 +182,7 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
   if (result.rejection != AppendRejection::kNone) {
     if (progress.MayExplainRejection()) {
       log::LimitedInfo("server", "records of {} for {} are refused: {}", context.connection.client_host,
-                ToString(partition->name()), result.rejection_reason);
+                       ToString(partition->name()), result.rejection_reason);
     }
     // Kafka doesn't tell the client its reason, but where the log begins.
     answer.log_start_offset = result.log_start_offset.value();

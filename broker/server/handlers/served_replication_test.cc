@@ -30,7 +30,7 @@ class ServedReplicationTest : public ReplicationHandlersTest {
     world_.network().set_pieces(false);
     KafkaServerOptions options;
     options.listeners = {{"PLAINTEXT", {"", kBroker.port}}};
-    options.max_request_bytes = kMemory;
+    options.memory_budget_bytes = kMemory;
     server_ = std::make_unique<KafkaServer>(env_, std::move(options));
     EXPECT_TRUE(server_->Start().ok());
     server_->Serve(*services_, dispatcher_);
@@ -140,10 +140,25 @@ TEST_F(ServedReplicationTest, FollowersDontQueueBehindLargeRequests) {
                }(&clients_.env(), &silent));
   }
   Settle();
-  EXPECT_EQ(server_->requests_waiting(), 2);
+  EXPECT_EQ(server_->request_bytes_in_memory(), 0u);
   const auto fetch = SendFetch(NewFollowerFetch(2, 0));
   Settle();
   EXPECT_TRUE(fetch->has_value());
+}
+
+TEST_F(ServedReplicationTest, OnlyRegisteredFollowersUseTheReservedMemory) {
+  const auto reserved_bytes_after = [&](int64_t broker_epoch) {
+    auto call = NewFollowerFetch(2, 0, 10'000);
+    call->request.replica_state.replica_epoch = broker_epoch;
+    auto& partitions = call->request.topics.front().partitions;
+    const auto partition = partitions.front();
+    partitions.resize(100, partition);
+    SendFetch(std::move(call));
+    Settle();
+    return server_->MemoryPools()[1].used_bytes;
+  };
+  EXPECT_EQ(reserved_bytes_after(7), 0);
+  EXPECT_GT(reserved_bytes_after(102), 0);
 }
 
 }  // namespace

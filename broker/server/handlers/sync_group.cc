@@ -15,7 +15,8 @@ env::Task<kafka::SyncGroupResponse> SyncGroupHandler::Handle(RequestContext& con
   // What takes time here is other members.
   const env::Clock& clock = context.services.env.clock;
   const env::MonotonicTime began = clock.Now();
-  auto response = co_await context.services.groups.SyncGroup(request, context.api_version);
+  auto response =
+      co_await context.services.groups.SyncGroup(request, context.api_version, context.discard_request);
   context.remote_us = absl::ToInt64Microseconds(clock.Now() - began);
   co_return response;
 }

@@ -79,6 +79,12 @@ struct ListenerSample {
   int64_t connections = 0;
 };
 
+struct MemoryPoolSample {
+  std::string pool;
+  int64_t used_bytes = 0;
+  int64_t limit_bytes = 0;
+};
+
 // One of those that fetch for the replicas which follow leaders elsewhere.
 struct FetcherSample {
   std::string client_id;  // as Kafka's thread: "ReplicaFetcherThread-0-2" follows broker 2
@@ -105,6 +111,7 @@ struct ServerSample {
   double max_dirty_percent = 0;
   int64_t time_since_last_compaction_ms = 0;
   std::vector<ListenerSample> listeners;
+  std::vector<MemoryPoolSample> memory_pools;
   std::vector<FetcherSample> fetchers;
   int64_t failed_fetch_partitions = 0;  // that are followed and can't be fetched until their leader changes
   int64_t dead_fetchers = 0;

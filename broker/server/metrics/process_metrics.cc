@@ -78,6 +78,11 @@ void WriteStat(env::FileSystem& file_system, metrics::Exposition& out) {
 
 }  // namespace
 
+std::optional<int64_t> MaxOpenFiles(env::FileSystem& file_system) {
+  const auto limits = ReadProc(file_system, "/proc/self/limits");
+  return limits ? NumberAfter(*limits, "Max open files") : std::nullopt;
+}
+
 void WriteProcessMetrics(env::FileSystem& file_system, metrics::Exposition& out) {
   if (const auto io = ReadProc(file_system, "/proc/self/io")) {
     if (const auto read = NumberAfter(*io, "read_bytes:")) {
@@ -87,9 +92,7 @@ void WriteProcessMetrics(env::FileSystem& file_system, metrics::Exposition& out)
       One(out, "kafka_server_kafkaserver_linux_disk_write_bytes", *write);
     }
   }
-  if (const auto limits = ReadProc(file_system, "/proc/self/limits")) {
-    if (const auto files = NumberAfter(*limits, "Max open files")) One(out, "process_max_fds", *files);
-  }
+  if (const auto files = MaxOpenFiles(file_system)) One(out, "process_max_fds", *files);
   if (const auto open = file_system.List("/proc/self/fd"); open.ok()) {
     One(out, "process_open_fds", static_cast<int64_t>(open->size()));
   }

@@ -114,8 +114,17 @@ ListenerMetrics ServerMetrics::ForListener(std::string_view listener, int event_
         registry, fmt::format("kafka_server_socket_server_metrics_{}_total", what),
         {{"listener", std::string(listener)}, {"networkProcessor", std::to_string(event_loop)}});
   };
-  return {counter("connection_creation"), counter("connection_close"), counter("incoming_byte"),
-          counter("outgoing_byte")};
+  ListenerMetrics metrics{counter("connection_creation"),
+                          counter("connection_close"),
+                          counter("incoming_byte"),
+                          counter("outgoing_byte"),
+                          {}};
+  for (size_t i = 0; i < kCloseReasonNames.size(); ++i) {
+    metrics.closed_by_reason[i] =
+        AddCounter(registry, "dohle_connections_closed_total",
+                   {{"listener", std::string(listener)}, {"reason", std::string(kCloseReasonNames[i])}});
+  }
+  return metrics;
 }
 
 }  // namespace dohle::server

@@ -5,11 +5,13 @@
 //   auto& fetch = server_metrics.ForRequest("Fetch");       // kept by the dispatcher
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "broker/server/close_reason.h"
 #include "broker/server/metrics/catalogue.h"
 
 namespace dohle::server {
@@ -60,6 +62,10 @@ struct ListenerMetrics {
   metrics::Counter connections_closed;
   metrics::Counter incoming_bytes;
   metrics::Counter outgoing_bytes;
+  // All event loops of a listener share these series.
+  std::array<metrics::Counter, kCloseReasonNames.size()> closed_by_reason;
+
+  void CountClose(CloseReason reason) const { closed_by_reason[static_cast<size_t>(reason)].Increment(); }
 };
 
 struct ServerMetrics {

@@ -201,6 +201,10 @@ void WriteFetchers(const ServerSample& s, Exposition& out) {
 
 void WriteServer(const ServerSample& s, Exposition& out) {
   One(out, "dohle_memory_admitted_bytes", s.memory_used_bytes);
+  BeginFamily(out, "dohle_memory_pool_limit_bytes");
+  for (const MemoryPoolSample& pool : s.memory_pools) out.Sample({{"pool", pool.pool}}, pool.limit_bytes);
+  BeginFamily(out, "dohle_memory_pool_used_bytes");
+  for (const MemoryPoolSample& pool : s.memory_pools) out.Sample({{"pool", pool.pool}}, pool.used_bytes);
   One(out, "dohle_storage_errors_total", s.storage_errors);
   One(out, "dohle_config_invalid_settings", s.invalid_settings);
   BeginFamily(out, "kafka_broker_info");

@@ -1,0 +1,31 @@
+// The reasons for which a Kafka connection ends. Each reason is a value of the label `reason` of the metric
+// dohle_connections_closed_total.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+
+namespace dohle::server {
+
+enum class CloseReason : uint8_t {
+  kClient,            // The client closed the connection, or the network failed.
+  kIdle,              // The connection was unused for connections.max.idle.ms.
+  kInvalidRequest,    // A request was malformed or too large, or its API is not served.
+  kWrongProtocol,     // The client spoke TLS, HTTP or the PROXY protocol.
+  kStalledRequest,    // A request stopped arriving or arrived too slowly.
+  kUnreadResponse,    // The client did not read a response.
+  kMemory,            // Other connections needed the memory.
+  kConnectionLimit,   // There were too many connections.
+  kResponseTooLarge,  // A response exceeded the size limit.
+  kRequestFailed,     // Closing was the only way to report an error, for example with acks=0.
+  kShutdown,          // The broker stopped.
+};
+
+// The label values, in the order of the enumerators.
+inline constexpr std::array<std::string_view, 11> kCloseReasonNames = {
+    "client",          "idle",   "invalid_request",  "wrong_protocol",     "stalled_request",
+    "unread_response", "memory", "connection_limit", "response_too_large", "request_failed",
+    "shutdown"};
+
+}  // namespace dohle::server

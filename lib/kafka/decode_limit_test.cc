@@ -1,0 +1,27 @@
+#include "lib/kafka/decode_limit.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "lib/kafka/codec.h"
+#include "lib/kafka/messages/delete_groups_request.h"
+
+namespace dohle::kafka {
+namespace {
+
+TEST(DecodeLimitTest, ChargesArraysOnlyWhileItExists) {
+  DeleteGroupsRequest request;
+  request.groups_names.resize(1000);
+  const std::string bytes = EncodeWhole(request, 2);
+  {
+    DecodeLimit limit(1500 * DecodeLimit::kMinBytesPerStruct);
+    EXPECT_TRUE(DecodeWhole(bytes, 2, &request).ok());
+    EXPECT_EQ(limit.used_bytes(), 1000 * DecodeLimit::kMinBytesPerStruct);
+    EXPECT_FALSE(DecodeWhole(bytes, 2, &request).ok());
+  }
+  EXPECT_TRUE(DecodeWhole(bytes, 2, &request).ok());
+}
+
+}  // namespace
+}  // namespace dohle::kafka
