@@ -14,7 +14,7 @@
 #include "broker/controller/restart_permits.h"
 #include "broker/controller/topics.h"
 #include "broker/metadata/delta.h"
-#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 #include "lib/kafka/messages/allocate_producer_ids_request.h"
 #include "lib/kafka/messages/allocate_producer_ids_response.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_request.h"
@@ -139,8 +139,8 @@ Status CheckReplayable(const MetadataImage& image, const metadata::EncodedRecord
   for (const std::string& record : records) {
     const Status replayed = trial.Replay(std::string_view(record));
     if (replayed.ok()) continue;
-    log::Error("controller", "Refused to write a metadata record that could not be loaded again: {}",
-               Message(replayed));
+    log::LimitedError("controller", "Refused to write a metadata record that could not be loaded again: {}",
+                      Message(replayed));
     return MakeStatus(StatusCode::kInternal, "The change cannot be stored in the metadata log.");
   }
   return OkStatus();
