@@ -13,8 +13,10 @@
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata_directory.h"
 #include "broker/part_options.h"
+#include "broker/replica/log_scrubber.h"
 #include "broker/replica/maintenance.h"
 #include "broker/replica/replica_fetchers.h"
+#include "broker/replica/replica_repairer.h"
 #include "broker/replica/replica_set.h"
 #include "broker/server/admin_endpoint.h"
 #include "broker/server/alter_partition_sender.h"
@@ -87,6 +89,7 @@ struct Broker::Parts {
   Status OpenStorage();
   void MakeController();
   void MakeReplicas();
+  void MakeMaintenance();
   void MakeFetchers();
   void MakeGroups();
   void MakeServices();
@@ -94,6 +97,7 @@ struct Broker::Parts {
   env::Task<Status> WaitForMetadata();
   env::Task<Status> Register();
   void ServeMetrics();
+  env::Task<replica::LogsHealth> CheckLogs();
 
   env::Task<void> Stop();
   env::Task<Status> CloseLogs();
@@ -131,6 +135,8 @@ struct Broker::Parts {
   replica::PartitionRegistry partitions;
   std::unique_ptr<replica::ReplicaSet> replicas;
   std::unique_ptr<replica::ReplicaFetchers> fetchers;
+  std::unique_ptr<replica::ReplicaRepairer> repairer;
+  std::unique_ptr<replica::LogScrubber> scrubber;
   std::unique_ptr<replica::Maintenance> maintenance;
   std::unique_ptr<server::GroupPartitionLog> group_log;
   std::unique_ptr<server::ImageTopicLookup> topic_lookup;
@@ -223,16 +229,35 @@ void Broker::Parts::MakeReplicas() {
     return cordoned;
   };
   options.cleaner_memory_bytes = [this] { return CleanerMemoryBytes(live_config.Current()->config); };
+  options.cleaner_rate = [this] {
+    return live_config.Current()->config.logs.log_cleaner_io_max_bytes_per_second;
+  };
   replicas = std::make_unique<replica::ReplicaSet>(
       std::move(options), env, *logs, partitions,
       [this](const metadata::MetadataImage& image, std::string_view topic) {
         return server::LogConfigOf(*live_config.Current(), image, topic);
       });
+}
+
+void Broker::Parts::MakeMaintenance() {
+  replica::PeerReaderOptions peers;
+  peers.node_id = config().node_id;
+  peers.max_batch_bytes = static_cast<uint64_t>(config().network.socket_request_max_bytes);
+  peers.endpoint_of = [this](NodeId peer) {
+    return metadata::EndpointOf(*metadata_log->cache().Current(), peer,
+                                config().listeners.inter_broker_listener);
+  };
+  repairer = std::make_unique<replica::ReplicaRepairer>(config().node_id, env, partitions, [this, peers] {
+    return replica::MakePeerReader(peers, env.transport, *env.executors.front());
+  });
+  scrubber = std::make_unique<replica::LogScrubber>(env, partitions, [this] {
+    return static_cast<double>(live_config.Current()->values.Int("dohle.log.scrub.bytes.per.second"));
+  });
   replica::MaintenanceOptions upkeep = ToMaintenanceOptions(config());
   upkeep.cleaning_interval = [this] {
     return absl::Milliseconds(live_config.Current()->config.logs.log_cleaner_backoff_ms);
   };
-  maintenance = std::make_unique<replica::Maintenance>(std::move(upkeep), *replicas);
+  maintenance = std::make_unique<replica::Maintenance>(std::move(upkeep), *replicas, *repairer, *scrubber);
 }
 
 void Broker::Parts::MakeFetchers() {
@@ -270,6 +295,7 @@ void Broker::Parts::MakeServices() {
   if (incarnation_id.is_zero()) incarnation_id = env.random.NextUuid();
   MakeController();
   MakeReplicas();
+  MakeMaintenance();
   MakeFetchers();
   MakeGroups();
   fetch_sessions = std::make_unique<server::FetchSessionCache>(
@@ -363,10 +389,20 @@ env::Task<Status> Broker::Parts::Register() {
   co_return registered;
 }
 
+env::Task<replica::LogsHealth> Broker::Parts::CheckLogs() {
+  replica::LogsHealth health = co_await replicas->CheckHealth();
+  health.damaged_replicas = repairer->CountDamagedReplicas();
+  health.damage_found = repairer->damage_found();
+  health.repairs = repairer->repairs();
+  health.scrubbed_bytes = scrubber->verified_bytes();
+  health.scrub_passes = scrubber->completed_passes();
+  co_return health;
+}
+
 void Broker::Parts::ServeMetrics() {
   if (admin == nullptr) return;
   metrics_source = std::make_unique<server::BrokerMetricsSource>(*services, listeners.servers(),
-                                                                 [this] { return replicas->CheckHealth(); });
+                                                                 [this] { return CheckLogs(); });
   scraper = std::make_unique<server::MetricsScraper>(env, registry, *metrics_source);
   admin->Ready(scraper.get());
 }

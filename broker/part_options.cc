@@ -129,6 +129,8 @@ replica::MaintenanceOptions ToMaintenanceOptions(const server::BrokerConfig& con
   options.retention_check_interval = absl::Milliseconds(config.logs.log_retention_check_interval_ms);
   options.checkpoint_interval = absl::Milliseconds(config.logs.log_flush_offset_checkpoint_interval_ms);
   options.initial_delay = absl::Milliseconds(config.logs.log_initial_task_delay_ms);
+  options.producer_expiration_interval =
+      absl::Milliseconds(config.transactions.producer_id_expiration_check_interval_ms);
   options.clean_logs = config.logs.log_cleaner_enable;
   options.follower_check_interval = absl::Milliseconds(config.replication.replica_lag_time_max_ms) / 2;
   return options;

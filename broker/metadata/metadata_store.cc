@@ -19,6 +19,7 @@ std::shared_ptr<const storage::LogConfig> LogConfigOf(const MetadataLogConfig& c
   log_config->retention_bytes = -1;  // snapshots decide what may go
   log_config->retention_ms = -1;
   log_config->max_message_bytes = INT32_MAX;
+  log_config->flush_messages = 1;  // Every append is flushed, so a flush should not also sync the indexes.
   return log_config;
 }
 

@@ -20,7 +20,9 @@ std::map<const LogDirectory*, std::shared_ptr<env::WholeFileSystem>> SyncedToget
     const std::vector<ClosingLog>& logs) {
   std::map<const LogDirectory*, size_t> unflushed;
   for (const ClosingLog& closing : logs) {
-    if (closing.directory != nullptr && closing.log->needs_flush()) ++unflushed[closing.directory];
+    // Closing a log with records writes its producer snapshot and its indexes, which must be synced too.
+    if (closing.directory != nullptr && (closing.log->needs_flush() || closing.log->size_bytes() > 0))
+      ++unflushed[closing.directory];
   }
   std::map<const LogDirectory*, std::shared_ptr<env::WholeFileSystem>> together;
   for (const auto& [directory, count] : unflushed) {

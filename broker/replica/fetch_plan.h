@@ -103,6 +103,8 @@ class FetchPlan {
   void Delay(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t now_ms);
   // At least until `until_ms`, for a quota. Not counted as a failure.
   void DelayUntil(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t until_ms);
+  // Makes all delayed partitions ready, because the quota that delayed them has changed.
+  void EndDelays() { WakeDelayed(INT64_MAX); }
   void Fail(const TopicIdPartition& key, LeaderEpoch leader_epoch);
 
   // How often in a row it was delayed or held without an append in between.

@@ -311,6 +311,14 @@ TEST_F(FetchPlanTest, AQuotaDelaysWithoutCounting) {
   EXPECT_EQ(Fetch(), "7:0@100 ");
 }
 
+TEST_F(FetchPlanTest, AChangedQuotaEndsTheDelay) {
+  plan_.Follow(Key(0), At(100));
+  plan_.DelayUntil(Key(0), LeaderEpoch(3), now_ms_ + 1'000'000);
+  EXPECT_FALSE(plan_.AnyReady(now_ms_));
+  plan_.EndDelays();
+  EXPECT_TRUE(plan_.AnyReady(now_ms_));
+}
+
 TEST_F(FetchPlanTest, CostsOfAFetchGrowWithWhatChanges) {
   constexpr int kPartitions = 20000;
   for (int i = 0; i < kPartitions; ++i) plan_.Follow(Key(i), At(100));

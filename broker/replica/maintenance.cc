@@ -4,25 +4,28 @@
 #include <atomic>
 #include <utility>
 
+#include "broker/replica/log_scrubber.h"
+#include "broker/replica/replica_repairer.h"
 #include "broker/replica/replica_set.h"
 #include "lib/base/log.h"
 
 namespace dohle::replica {
 namespace {
 
-using Job = env::Task<void> (*)(ReplicaSet& replicas);
+using Job = std::function<env::Task<void>(ReplicaSet& replicas)>;
 using Interval = std::function<absl::Duration()>;
 Interval Fixed(absl::Duration interval) {
   return [interval] { return interval; };
 }
-// What may rest an hour can be told meanwhile to rest a second.
-constexpr absl::Duration kLongestNap = absl::Seconds(15);
+// A sleeping job reads its interval again after this time, so that a dynamic change reaches it.
+constexpr absl::Duration kLongestNap = absl::Seconds(1);
 
 env::Task<void> WriteCheckpoints(ReplicaSet& replicas) {
   Status written = co_await replicas.WriteCheckpoints();
   if (!written.ok()) log::Error("replica", "the checkpoints can't be written: {}", Message(written));
 }
 env::Task<void> ApplyRetention(ReplicaSet& replicas) { co_await replicas.ApplyRetention(); }
+env::Task<void> ExpireProducers(ReplicaSet& replicas) { co_await replicas.ExpireProducers(); }
 env::Task<void> FlushTails(ReplicaSet& replicas) { co_await replicas.FlushTails(); }
 env::Task<void> CloseIdleFiles(ReplicaSet& replicas) { co_await replicas.CloseIdleFiles(); }
 env::Task<void> CheckFollowers(ReplicaSet& replicas) { co_await replicas.CheckFollowers(); }
@@ -34,10 +37,13 @@ env::Task<void> RemoveWhatIsDue(ReplicaSet& replicas) { co_await replicas.Remove
 }  // namespace
 
 struct Maintenance::State {
-  State(MaintenanceOptions o, ReplicaSet& set) : options(std::move(o)), replicas(set) {}
+  State(MaintenanceOptions o, ReplicaSet& set, ReplicaRepairer& replica_repairer, LogScrubber& log_scrubber)
+      : options(std::move(o)), replicas(set), repairer(replica_repairer), scrubber(log_scrubber) {}
 
   const MaintenanceOptions options;
   ReplicaSet& replicas;
+  ReplicaRepairer& repairer;
+  LogScrubber& scrubber;
   env::StopSignal stop;
   std::atomic<int> running{0};
   const std::shared_ptr<env::OneShot<bool>> ended = std::make_shared<env::OneShot<bool>>();
@@ -64,8 +70,9 @@ struct Maintenance::State {
   }
 };
 
-Maintenance::Maintenance(MaintenanceOptions options, ReplicaSet& replicas)
-    : state_(std::make_shared<State>(std::move(options), replicas)) {}
+Maintenance::Maintenance(MaintenanceOptions options, ReplicaSet& replicas, ReplicaRepairer& repairer,
+                         LogScrubber& scrubber)
+    : state_(std::make_shared<State>(std::move(options), replicas, repairer, scrubber)) {}
 
 Maintenance::~Maintenance() = default;
 
@@ -74,10 +81,10 @@ void Maintenance::Start(env::Executor& executor) {
   state_->started = true;
   const auto start = [&](Job job, Interval first, Interval interval) {
     ++state_->running;
-    env::Spawn(executor, State::Repeat(state_, std::move(first), std::move(interval), job));
+    env::Spawn(executor, State::Repeat(state_, std::move(first), std::move(interval), std::move(job)));
   };
   const auto repeat = [&](Job job, absl::Duration first, absl::Duration interval) {
-    start(job, Fixed(first), Fixed(interval));
+    start(std::move(job), Fixed(first), Fixed(interval));
   };
   repeat(&ApplyRetention, options.initial_delay, options.retention_check_interval);
   repeat(&WriteCheckpoints, options.initial_delay, options.checkpoint_interval);
@@ -87,6 +94,11 @@ void Maintenance::Start(env::Executor& executor) {
   repeat(&CreateFiles, options.new_log_interval, options.new_log_interval);
   repeat(&MoveReplicas, options.move_interval, options.move_interval);
   repeat(&CheckFollowers, options.follower_check_interval, options.follower_check_interval);
+  repeat(&ExpireProducers, options.producer_expiration_interval, options.producer_expiration_interval);
+  repeat([&repairer = state_->repairer](ReplicaSet&) { return repairer.RepairAll(); },
+         options.repair_interval, options.repair_interval);
+  repeat([&scrubber = state_->scrubber](ReplicaSet&) { return scrubber.ScrubAll(); },
+         options.first_scrub_delay, options.scrub_pause);
   if (options.clean_logs) start(&CleanLogs, options.cleaning_interval, options.cleaning_interval);
 }
 
@@ -94,6 +106,8 @@ env::Task<void> Maintenance::Stop() {
   if (!std::exchange(state_->started, false)) co_return;
   state_->replicas.StopCleaning();
   state_->replicas.StopMoving();
+  state_->repairer.Stop();
+  state_->scrubber.Stop();
   state_->stop.Stop();
   co_await state_->ended->WaitForever();
 }

@@ -1,4 +1,5 @@
-// The periodic work on the replicas: retention, background flush, checkpoints, delayed removal.
+// The periodic work on the replicas: retention, background flush, checkpoints, delayed removal, producer
+// expiration, scrubbing and repair.
 //
 // The work runs on one executor. Stop it before it is destroyed, if it was started.
 #pragma once
@@ -13,6 +14,8 @@
 
 namespace dohle::replica {
 
+class LogScrubber;
+class ReplicaRepairer;
 class ReplicaSet;
 
 struct MaintenanceOptions {
@@ -29,12 +32,18 @@ struct MaintenanceOptions {
       absl::Seconds(1);    // after which a move between directories begins, or goes on
   bool clean_logs = true;  // log.cleaner.enable
   absl::Duration removal_interval = absl::Seconds(10);  // how often delayed removals are looked at
+  absl::Duration producer_expiration_interval =
+      absl::Minutes(10);                                     // producer.id.expiration.check.interval.ms
+  absl::Duration repair_interval = absl::Milliseconds(250);  // The delay before reported damage is handled.
+  absl::Duration first_scrub_delay = absl::Seconds(10);
+  absl::Duration scrub_pause = absl::Seconds(30);  // The pause between two passes of the scrubber.
 };
 
 class Maintenance {
  public:
-  // The set outlives this.
-  Maintenance(MaintenanceOptions options, ReplicaSet& replicas);
+  // `replicas`, `repairer` and `scrubber` must outlive this object.
+  Maintenance(MaintenanceOptions options, ReplicaSet& replicas, ReplicaRepairer& repairer,
+              LogScrubber& scrubber);
   ~Maintenance();
 
   void Start(env::Executor& executor);

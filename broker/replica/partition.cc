@@ -30,6 +30,7 @@ Partition::Partition(NodeId node_id, storage::LoadedLog loaded, Offset high_wate
   announced_id_ = directory_id_.load();
   // Past the end it speaks of an earlier log of that name.
   if (cleaned_to_ && *cleaned_to_ > log_->log_end_offset()) cleaned_to_.reset();
+  if (const storage::LoadFindings* findings = log_->load_findings()) damage_.Load(*findings);
   FitToLog();
 }
 
@@ -42,7 +43,21 @@ void Partition::FitToLog() {
   // What comes in the place of compacted records isn't.
   if (cleaned_to_) cleaned_to_ = std::min(*cleaned_to_, end);
   unreadable_.Truncate(end);
+  damage_.Trim(log_->log_start_offset(), end);
+  PublishDamage();
   unflushed_bytes_.store(log_->unflushed_bytes(), std::memory_order_relaxed);
+}
+
+void Partition::PublishDamage() {
+  damaged_.store(damage_.damaged(), std::memory_order_relaxed);
+  needs_repair_.store(damage_.has_work(), std::memory_order_relaxed);
+  repair_count_.store(damage_.repair_count(), std::memory_order_relaxed);
+}
+
+void Partition::SuspectAfter(const Status& failure) {
+  if (!storage::IndicatesDamage(failure)) return;
+  damage_.Suspect({.read_failed = true});
+  PublishDamage();
 }
 
 Status Partition::Refusal() const {
@@ -95,6 +110,41 @@ Offset Partition::LastStableOffset() const {
   return unstable ? std::min(*unstable, high_watermark_) : high_watermark_;
 }
 
+StatusOr<storage::ReadResult> Partition::ReadUndamaged(storage::ReadOptions read, bool inspects) {
+  const bool has_peers = leadership_.replicas.size() > 1;
+  const bool waits_for_repair = has_peers && !inspects;
+  const auto retry_later = [] { return MakeStatus(StatusCode::kAborted, "the records are being repaired"); };
+  if (damage_.damaged() && read.offset >= log_->log_start_offset()) {
+    const ReadDecision decision = damage_.DecideRead(read.offset, waits_for_repair);
+    if (decision.action == ReadDecision::Action::kRetry) return retry_later();
+    if (decision.action == ReadDecision::Action::kCorrupt)
+      return MakeStatus(StatusCode::kDataLoss, "offset {} in {} is corrupt", read.offset.value(),
+                        log_->directory());
+    read.upper_bound = std::min(read.upper_bound, decision.upper_bound);
+  }
+  StatusOr<storage::ReadResult> result = log_->Read(read);
+  if (!result.ok()) {
+    if (!storage::IndicatesDamage(result.status())) return result;
+    damage_.Suspect(
+        {.from = read.offset, .max_bytes = std::max<uint64_t>(1, read.max_bytes), .read_failed = true});
+    PublishDamage();
+    if (waits_for_repair && damage_.ExpectsRepair()) return retry_later();
+    return result;
+  }
+  const std::optional<storage::Damage>& irregularity = result->irregularity;
+  if (irregularity && waits_for_repair &&
+      (irregularity->kind != storage::Damage::Kind::kMissing || !GapsExpected()) &&
+      damage_.Add(*irregularity)) {
+    PublishDamage();
+    return retry_later();
+  }
+  const auto now_ms = [this] { return View().now_ms; };
+  if (result->records.length > 0 && !inspects &&
+      damage_.RecordFetch(read.offset, result->records.length, now_ms))
+    PublishDamage();
+  return result;
+}
+
 bool Partition::ReadInto(const FetchOptions& options, bool may_block, FetchedPartition* fetched) {
   fetched->high_watermark = high_watermark_;
   fetched->last_stable_offset = LastStableOffset();
@@ -120,7 +170,7 @@ bool Partition::ReadInto(const FetchOptions& options, bool may_block, FetchedPar
   read.min_one_batch = options.min_one_batch;
   read.may_block = may_block;
   read.aborted_transactions = options.read_committed;
-  auto result = log_->Read(read);
+  auto result = ReadUndamaged(read, options.inspects);
   if (result.ok()) {
     // Less than a batch is of no use to anybody: better nothing, and the partition's turn comes first next
     // time.
@@ -133,6 +183,9 @@ bool Partition::ReadInto(const FetchOptions& options, bool may_block, FetchedPar
     fetched->problem = leads() && !deposed() ? FetchProblem::kOffsetOutOfRange : FetchProblem::kNotLeader;
   } else if (!may_block && absl::IsUnavailable(result.status())) {
     return false;
+  } else if (absl::IsAborted(result.status())) {
+    // All clients retry after this error, and they also find the new leader if there is one.
+    fetched->problem = FetchProblem::kNotLeader;
   } else {
     fetched->problem = FetchProblem::kStorage;
     fetched->storage_status = result.status();
@@ -213,7 +266,21 @@ env::Task<Status> Partition::SearchLog(Look look) {
   env::LaneGuard in_lane = co_await lane_.Enter();
   if (!leads()) co_return Refusal();
   auto search = [this, look] { return look(*log_, high_watermark_); };
-  co_return co_await env::RunBlocking<Status>(pool_, search);
+  Status searched = co_await env::RunBlocking<Status>(pool_, search);
+  SuspectAfter(searched);
+  co_return searched;
+}
+
+env::Task<Status> Partition::Inspect(absl::FunctionRef<Status(const ReplicaAccess&)> inspect) {
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  if (gone()) co_return Gone();
+  auto run = [this, inspect] {
+    return inspect({*log_, damage_, leadership_, high_watermark_, GapsExpected()});
+  };
+  Status inspected = co_await env::RunBlocking<Status>(pool_, run);
+  if (env::IsDeviceFailure(inspected)) NoteFailure("verification or repair", inspected);
+  PublishDamage();
+  co_return inspected;
 }
 
 env::Task<PartitionSummary> Partition::Summarize() {

@@ -23,7 +23,9 @@
 #include "absl/functional/function_ref.h"
 #include "broker/replica/awaited_beginnings.h"
 #include "broker/replica/commit_waiter.h"
+#include "broker/replica/damage_tracker.h"
 #include "broker/replica/fetch_waiter.h"
+#include "broker/replica/io_throttle.h"
 #include "broker/replica/leadership.h"
 #include "broker/replica/refused_producers.h"
 #include "broker/replica/replication_context.h"
@@ -87,6 +89,8 @@ struct FetchOptions {
   LeaderEpoch last_fetched_epoch = kNoLeaderEpoch;    // KIP-595
   bool only_from_leader = true;                       // unset: a follower will do (KIP-392)
   std::optional<FetchingFollower> follower;           // reads to the log's end, not the high watermark
+  // True for the debugging replica id. Such a fetch may read across a gap that is still being examined.
+  bool inspects = false;
 };
 
 enum class FetchProblem : uint8_t {
@@ -175,6 +179,16 @@ class StorageListener {
   // A request was refused for another failure of the storage.
   virtual void RequestFailed(const TopicPartition& partition, std::string_view what,
                              const Status& failure) = 0;
+};
+
+// The parts of a replica that verification and repair work with. It is valid only during
+// Partition::Inspect().
+struct ReplicaAccess {
+  storage::Log& log;
+  DamageTracker& damage;
+  const Leadership& leadership;
+  Offset high_watermark;
+  bool gaps_expected = false;  // True if the topic is or was compacted.
 };
 
 // What users of partitions keep with them, to have it without a look-up.
@@ -273,6 +287,19 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<Status> SearchLog(Look look);
   env::Task<PartitionSummary> Summarize();
 
+  // Runs `inspect` in the lane on an I/O thread, whether this replica leads or not, and returns its result. A
+  // device failure in the result takes the log directory offline.
+  env::Task<Status> Inspect(absl::FunctionRef<Status(const ReplicaAccess&)> inspect);
+  // These three summarize the DamageTracker, and any thread may call them.
+  bool damaged() const { return damaged_.load(std::memory_order_relaxed); }
+  bool needs_repair() const { return needs_repair_.load(std::memory_order_relaxed); }
+  uint32_t repair_count() const { return repair_count_.load(std::memory_order_relaxed); }
+  // Refuses appends until StopResigning(), and asks the controller for another leader once all in-sync
+  // followers have reached `required_end` or the log end. The caller repeats the call while it returns true.
+  // Returns false if this broker no longer leads in `leader_epoch`, or if the ISR would become too small.
+  env::Task<bool> Resign(LeaderEpoch leader_epoch, Offset required_end);
+  env::Task<void> StopResigning();
+
   // Null until Attach. Any thread; lives as long as the partition.
   const Attachment* attachment() const { return attachment_.load(std::memory_order_acquire); }
   // The first one stays, and is returned. Any thread.
@@ -284,6 +311,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
 
   // The periodic work: rolls, flushes, retention. Returns files to be removed after file.delete.delay.ms.
   env::Task<StatusOr<std::vector<std::string>>> Maintain(int64_t now_ms);
+  // Forgets the producers that have been idle for producer.id.expiration.ms.
+  env::Task<void> ExpireProducers(int64_t now_ms);
   // Makes everything appended so far durable; concurrent calls share their fsyncs.
   env::Task<Status> Flush(int64_t now_ms);
   // The same in two steps, for many partitions with one sync of their file system in between. Nothing if a
@@ -293,11 +322,12 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<void> EndFlush(storage::FlushPlan plan, Status synced, int64_t now_ms);
 
   // Compaction: what there is to do, and one round of it. The lane is free while records are read and
-  // written. `stop` ends the round early. Failures as storage::LogCleaner's.
+  // written. `stop` ends the round early, and `throttle` limits its disk traffic. Failures as
+  // storage::LogCleaner's.
   env::Task<StatusOr<storage::Cleanliness>> JudgeCleanliness(int64_t now_ms);
   env::Task<StatusOr<storage::CleaningResult>> Clean(storage::CleaningLimits limits,
                                                      storage::HashKey hash_key, int64_t now_ms,
-                                                     const std::atomic<bool>& stop);
+                                                     const std::atomic<bool>& stop, IoThrottle& throttle);
 
   // Moves to other log directories (KIP-113), while everything else goes on but compaction.
   // `future` is to take the log's place. It comes back if it can't: another one does, or the log isn't here
@@ -321,8 +351,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Bytes and age of what a crash would lose from the page cache; any thread, no lane, a moment old.
   uint64_t unflushed_bytes() const { return unflushed_bytes_.load(std::memory_order_relaxed); }
   int64_t unflushed_since_ms() const { return unflushed_since_ms_.load(std::memory_order_relaxed); }
-  // Closes files that nobody used since the last call.
-  env::Task<void> CloseIdleFiles();
+  // Closes files that were not used since the last call. It first syncs written files that no flush would
+  // reach.
+  env::Task<void> CloseIdleFiles(int64_t now_ms);
   // Of a new log, as its first record would. OK if they are there, or the log has left.
   env::Task<Status> CreateFiles();
 
@@ -362,6 +393,16 @@ class Partition : public std::enable_shared_from_this<Partition> {
   FetchProblem CheckEpoch(LeaderEpoch current, bool only_from_leader = true) const;
   // False: it would have to wait for the disk and may not.
   bool ReadInto(const FetchOptions& options, bool may_block, FetchedPartition* fetched);
+  // Reads the log as far as known damage allows, and reports new damage. Returns kAborted if the reader
+  // should retry after a repair.
+  StatusOr<storage::ReadResult> ReadUndamaged(storage::ReadOptions read, bool inspects);
+  bool GapsExpected() const {
+    return log_->config().cleanup_compact || cleaned_to_ || damage_.gaps_confirmed();
+  }
+  // Requests a verification of the whole log if `failure` indicates damage.
+  void SuspectAfter(const Status& failure);
+  // Updates the atomic summary after a change of `damage_`.
+  void PublishDamage();
   Offset LastStableOffset() const;
   // Moves the high watermark to `offset`; who must be told, and of how many bytes, is returned.
   struct News {
@@ -435,8 +476,11 @@ class Partition : public std::enable_shared_from_this<Partition> {
   std::atomic<const Attachment*> attachment_{nullptr};  // owned
   std::atomic<int64_t> unflushed_since_ms_{0};
   std::atomic<uint64_t> owed_checkpoint_{0};
-  std::atomic<bool> has_followers_{false};        // replicating_ is there
-  std::atomic<bool> moving_{false};               // future_ is there
+  std::atomic<bool> has_followers_{false};  // replicating_ is there
+  std::atomic<bool> moving_{false};         // future_ is there
+  std::atomic<bool> damaged_{false};
+  std::atomic<bool> needs_repair_{false};
+  std::atomic<uint32_t> repair_count_{0};
   std::atomic<const DirectoryId*> directory_id_;  // of directories_, as the next one
   std::atomic<const DirectoryId*> announced_id_;
   const std::shared_ptr<std::atomic<uint64_t>> changes_ = std::make_shared<std::atomic<uint64_t>>(0);
@@ -455,6 +499,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   FetchListeners consumers_;
   bool copying_ = false;  // of the last leader epoch
   bool flushing_ = false;
+  bool resigning_ = false;
+  DamageTracker damage_;
   std::vector<std::shared_ptr<env::OneShot<bool>>> flush_waiters_;
   std::forward_list<DirectoryId> directories_;  // all that it was known in: somebody may still read an older
   struct Future {

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/replica/fetched_batches.h"
 #include "broker/replica/partition.h"
-#include "broker/storage/batch_header.h"
 #include "broker/storage/recovered_tail.h"
 #include "lib/base/log.h"
 
@@ -26,17 +26,6 @@ Offset TruncationOffset(const storage::Log& log, Offset high_watermark, storage:
   if (leaders.epoch == kNoLeaderEpoch) return std::min(leaders.end_offset, end);
   const storage::EpochEnd ours = log.EndOffsetForEpoch(leaders.epoch);
   return std::min(leaders.end_offset, ours.end_offset == kNoOffset ? end : ours.end_offset);
-}
-
-// Without those that were appended the last time, when the flush after them was refused.
-std::span<const char> Missing(const storage::Log& log, std::span<const char> batches) {
-  while (batches.size() >= storage::kBatchHeaderBytes) {
-    const storage::BatchHeader header = storage::DecodeBatchHeader(batches.data());
-    const bool whole = header.plausible() && static_cast<size_t>(header.size()) <= batches.size();
-    if (!whole || header.last_offset() >= log.log_end_offset()) break;
-    batches = batches.subspan(static_cast<size_t>(header.size()));
-  }
-  return batches;
 }
 
 }  // namespace
@@ -63,7 +52,13 @@ env::Task<Status> Partition::AppendFetched(LeaderEpoch leader_epoch, std::span<c
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (!follows(leader_epoch)) co_return offline_.ok() ? NotFollower(name_, leader_epoch) : offline_;
-    batches = Missing(*log_, batches);
+    const auto selected =
+        SelectBatchesToAppend(batches, {log_->log_end_offset(), leader_epoch, GapsExpected()});
+    if (!selected.ok()) {
+      NoteFailure("append of fetched records", selected.status());
+      co_return selected.status();
+    }
+    batches = *selected;
     if (!batches.empty()) {
       if (!log_->has_files()) DOHLE_CO_RETURN_IF_ERROR(co_await CreateFilesOf(*log_));
       auto append = [&] { return log_->AppendReplicated(batches, now_ms); };
@@ -79,6 +74,7 @@ env::Task<Status> Partition::AppendFetched(LeaderEpoch leader_epoch, std::span<c
       }
       NoteUnflushed(now_ms, false);
       NoteAppended(*appended, news);
+      if (appended->flush_due) flush_to = log_->log_end_offset();
     }
     if (storage::SafeEndOffset(*log_) < log_->log_end_offset()) flush_to = log_->log_end_offset();
     AdvanceHighWatermark(std::min(leader_high_watermark, log_->log_end_offset()), news);
@@ -104,6 +100,7 @@ env::Task<StatusOr<Truncation>> Partition::Truncate(LeaderEpoch leader_epoch,
   Status done = co_await env::RunBlocking<Status>(pool_, cut);
   NoteChange();
   if (!done.ok()) NoteFailure("truncation", done);
+  SuspectAfter(done);
   // One that failed may have cut something off, too.
   truncation.log_end_offset = log_->log_end_offset();
   truncation.truncated = truncation.log_end_offset != end;

@@ -80,6 +80,7 @@ bool Partition::IsCopying(const Leadership& leadership) const {
 void Partition::TakeLeadership(Leadership leadership, bool new_epoch, News& news) {
   NoteChange();
   const bool led = leads();
+  if (new_epoch) resigning_ = false;
   // The leader learns its own changes from the controller's verdict, and from the metadata once more.
   const bool known = !new_epoch && leadership.partition_epoch == leadership_.partition_epoch;
   leadership_ = std::move(leadership);
@@ -179,7 +180,7 @@ void Partition::Tell(News news) {
 }
 
 Status Partition::CheckAppend(const AppendOptions& options) const {
-  if (!leads() || deposed()) return Refusal();
+  if (!leads() || deposed() || resigning_) return Refusal();
   if (options.acks_all && replicating_ != nullptr && !replicating_->machine.EnoughInSync(View())) {
     return TooFewReplicas(StatusCode::kUnavailable, name_);
   }
@@ -233,6 +234,28 @@ std::optional<Replication::Proposal> Partition::HandOverFor(const Status& refuse
   if (proposal)
     log::Info("replica", "{} is to be led by another replica: {}", ToString(name_), Message(refused));
   return proposal;
+}
+
+env::Task<bool> Partition::Resign(LeaderEpoch leader_epoch, Offset required_end) {
+  News news;
+  {
+    env::LaneGuard in_lane = co_await lane_.Enter();
+    if (!leads() || leadership_.leader_epoch != leader_epoch || replicating_ == nullptr) co_return false;
+    Replication& machine = replicating_->machine;
+    if (!machine.CanHandOver(View())) co_return false;
+    resigning_ = true;
+    if (!deposed()) news.proposal = machine.ProposeHandover(View(), required_end);
+  }
+  if (news.proposal)
+    log::Info("replica", "Handing over the leadership of {}, because this replica is damaged.",
+              ToString(name_));
+  Tell(std::move(news));
+  co_return true;
+}
+
+env::Task<void> Partition::StopResigning() {
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  resigning_ = false;
 }
 
 env::Task<StatusOr<Appended>> Partition::Append(std::span<char> batches, AppendOptions options) {

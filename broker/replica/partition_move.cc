@@ -68,6 +68,7 @@ env::Task<MoveStep> Partition::CopyToFuture(int64_t now_ms) {
     }
     if (!next.ok()) {
       NoteFailure(kMove, next.status());
+      SuspectAfter(next.status());
       co_return step;
     }
     piece = *std::move(next);
@@ -85,6 +86,7 @@ env::Task<MoveStep> Partition::CopyToFuture(int64_t now_ms) {
     const Offset before = log->progress().end_offset;
     log->Settle(piece, copied);
     if (!copied.current.ok() && !outdated) NoteFailure(kMove, copied.current);
+    if (!outdated) SuspectAfter(copied.current);
     if (!copied.future.ok()) NoteFutureFailure(copied.future);
     if (copied.ok()) step.bytes = piece.records.length;
     if (copied.ok() && piece.last) {

@@ -7,6 +7,21 @@
 #include "lib/base/log.h"
 
 namespace dohle::replica {
+namespace {
+
+// Repeats `step` on an I/O thread until the cleaner has completed it, and waits for the throttle in between.
+env::Task<Status> RunThrottled(env::BlockingPool& pool, const storage::LogCleaner& cleaner,
+                               IoThrottle& throttle, absl::FunctionRef<Status()> step) {
+  do {
+    Status stepped = co_await env::RunBlocking<Status>(pool, step);
+    if (!stepped.ok()) co_return stepped;
+    const bool continues = co_await throttle.Consume(cleaner.step_bytes());
+    if (!continues) co_return MakeStatus(StatusCode::kCancelled, "the compaction was stopped");
+  } while (!cleaner.step_complete());
+  co_return OkStatus();
+}
+
+}  // namespace
 
 env::Task<Status> Partition::FlushTo(Offset offset, int64_t now_ms) {
   for (;;) {
@@ -91,9 +106,29 @@ env::Task<Status> Partition::CreateFiles() {
   co_return co_await CreateFilesOf(*log_);
 }
 
-env::Task<void> Partition::CloseIdleFiles() {
+env::Task<void> Partition::CloseIdleFiles(int64_t now_ms) {
+  storage::FlushPlan plan;
+  {
+    env::LaneGuard in_lane = co_await lane_.Enter();
+    if (log_ != nullptr) log_->CloseIdleFiles();
+    // The background flush visits only logs with new records, but a roll or a truncation writes files too.
+    if (gone() || flushing_ || log_->unflushed_bytes() > 0 || !log_->has_unsynced_files()) co_return;
+    auto planned = log_->PlanFlush();
+    if (!planned.ok()) {
+      NoteFailure("flush", planned.status());
+      co_return;
+    }
+    plan = std::move(*planned);
+    flushing_ = true;
+  }
+  auto execute = [&plan] { return plan.Execute(); };
+  Status synced = co_await env::RunBlocking<Status>(pool_, execute);
+  co_await EndFlush(std::move(plan), std::move(synced), now_ms);
+}
+
+env::Task<void> Partition::ExpireProducers(int64_t now_ms) {
   env::LaneGuard in_lane = co_await lane_.Enter();
-  if (log_ != nullptr) log_->CloseIdleFiles();
+  if (!gone()) log_->ExpireProducers(now_ms);
 }
 
 env::Task<Status> Partition::Flush(int64_t now_ms) {
@@ -120,6 +155,9 @@ env::Task<StatusOr<std::vector<std::string>>> Partition::Maintain(int64_t now_ms
   const Offset began_at = log_->log_start_offset();
   Status maintained = co_await env::RunBlocking<Status>(pool_, maintain);
   if (log_->log_start_offset() != began_at) NoteChange();
+  damage_.Trim(log_->log_start_offset(), log_->log_end_offset());
+  SuspectAfter(maintained);
+  PublishDamage();
   unflushed_bytes_.store(log_->unflushed_bytes(), std::memory_order_relaxed);
   if (env::IsDeviceFailure(maintained)) {
     NoteFailure("retention", maintained);
@@ -134,6 +172,8 @@ env::Task<StatusOr<std::vector<std::string>>> Partition::Maintain(int64_t now_ms
 
 Status Partition::CheckCleaning() const {
   if (gone()) return Gone();
+  if (damage_.HasRepairableDamage())
+    return MakeStatus(StatusCode::kFailedPrecondition, "{} is being repaired", ToString(name_));
   if (future_ == nullptr) return OkStatus();
   return MakeStatus(StatusCode::kFailedPrecondition, "{} is being moved to another log directory",
                     ToString(name_));
@@ -153,7 +193,8 @@ env::Task<StatusOr<storage::Cleanliness>> Partition::JudgeCleanliness(int64_t no
 
 env::Task<StatusOr<storage::CleaningResult>> Partition::Clean(storage::CleaningLimits limits,
                                                               storage::HashKey hash_key, int64_t now_ms,
-                                                              const std::atomic<bool>& stop) {
+                                                              const std::atomic<bool>& stop,
+                                                              IoThrottle& throttle) {
   std::unique_ptr<storage::LogCleaner> round;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
@@ -170,19 +211,20 @@ env::Task<StatusOr<storage::CleaningResult>> Partition::Clean(storage::CleaningL
     Status planned = co_await env::RunBlocking<Status>(pool_, plan);
     if (!planned.ok()) co_return planned;
   }
-  auto map = [&] { return round->BuildOffsetMap(stop); };
-  auto clean = [&] { return round->CleanGroup(stop); };
-  Status done = co_await env::RunBlocking<Status>(pool_, map);
+  auto map = [&] { return round->BuildOffsetMap(stop, throttle.step_bytes()); };
+  auto clean = [&] { return round->CleanGroup(stop, throttle.step_bytes()); };
+  Status done = co_await RunThrottled(pool_, *round, throttle, map);
   while (done.ok() && !round->done()) {
-    done = co_await env::RunBlocking<Status>(pool_, clean);
+    done = co_await RunThrottled(pool_, *round, throttle, clean);
     if (!done.ok()) break;
     env::LaneGuard in_lane = co_await lane_.Enter();
     DOHLE_CO_RETURN_IF_ERROR(CheckCleaning());
     auto install = [&] { return round->Install(*log_); };
     done = co_await env::RunBlocking<Status>(pool_, install);
   }
-  if (!done.ok()) co_return done;
   env::LaneGuard in_lane = co_await lane_.Enter();
+  SuspectAfter(done);
+  if (!done.ok()) co_return done;
   if (gone()) co_return Gone();
   // It may have been truncated since.
   cleaned_to_ = std::min(round->cleaned_to(), log_->log_end_offset());

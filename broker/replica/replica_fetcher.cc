@@ -173,6 +173,10 @@ env::Task<void> ReplicaFetcher::Run(std::shared_ptr<ReplicaFetcher> self) {
   while (!me.stopped_) {
     if (!me.changes_.empty()) co_await me.TakeOverChanges();
     if (me.stopped_) break;
+    if (const ReplicationQuota* quota = me.commons_.quota) {
+      const uint64_t version = quota->version();
+      if (std::exchange(me.quota_version_, version) != version) me.plan_.EndDelays();
+    }
     const int64_t now_ms = me.NowMs();
     if (!me.plan_.AnyReady(now_ms)) {
       if (me.plan_.empty()) me.connection_ = nullptr;

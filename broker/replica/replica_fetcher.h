@@ -168,6 +168,7 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   int running_ = 0;
   int64_t requests_ = 0;
   int64_t bytes_ = 0;
+  uint64_t quota_version_ = 0;  // The ReplicationQuota::version() for which the delays in `plan_` are valid.
   std::shared_ptr<env::OneShot<bool>> change_;  // while it waits for one
   const std::shared_ptr<env::OneShot<bool>> ended_ = std::make_shared<env::OneShot<bool>>();
   RepeatLimit refusals_{absl::Seconds(10)};

@@ -41,7 +41,7 @@ class ReplicaFetchers {
   };
   // The partitions' leadership is set. Doesn't wait for anything to be fetched.
   env::Task<void> Follow(std::vector<Change> changes);
-  // The broker is registered, which all of them wait for.
+  // Wakes all fetchers, because the broker is now registered or the quota has changed.
   env::Task<void> LookAgain();
   // Ends when nothing is fetched or appended any more. Nothing may follow.
   env::Task<void> Stop();

@@ -247,25 +247,30 @@ env::Task<StatusOr<storage::CleaningResult>> ReplicaSet::Clean(Partition& partit
   }
   const storage::CleaningLimits limits{options_.cleaner_memory_bytes()};
   const storage::HashKey hash_key{env_.random.Next(), env_.random.Next()};
-  co_return co_await partition.Clean(limits, hash_key, env_.clock.WallTimeMs(), cleaning_stopped_);
+  co_return co_await partition.Clean(limits, hash_key, env_.clock.WallTimeMs(), cleaning_stopped_,
+                                     cleaner_throttle_);
 }
 
 env::Task<void> ReplicaSet::CleanLogs() {
   passed_over_.clear();
   unwritable_.clear();
-  std::erase_if(uncleanable_, [](const std::weak_ptr<Partition>& one) { return one.expired(); });
+  std::erase_if(uncleanable_, [](const auto& entry) {
+    const std::shared_ptr<Partition> partition = entry.first.lock();
+    return partition == nullptr || partition->repair_count() != entry.second;
+  });
   while (!cleaning_stopped_) {
     std::shared_ptr<Partition> partition = co_await FindDirtiest();
     if (partition == nullptr) co_return;
+    const uint32_t repair_count = partition->repair_count();
     auto cleaned = co_await Clean(*partition);
     if (!cleaned.ok()) {
       if (absl::IsCancelled(cleaned.status())) co_return;
       passed_over_.insert(partition->name());
       if (absl::IsFailedPrecondition(cleaned.status())) continue;  // deleted meanwhile
       // Truncated meanwhile, a full disk: later again.
-      if (absl::IsDataLoss(cleaned.status())) uncleanable_.insert(partition);
+      if (absl::IsDataLoss(cleaned.status())) uncleanable_.emplace(partition, repair_count);
       log::Warning("replica", "{} isn't compacted{}: {}", ToString(partition->name()),
-                   absl::IsDataLoss(cleaned.status()) ? ", nor will it be until the broker restarts" : "",
+                   absl::IsDataLoss(cleaned.status()) ? " until it is repaired or the broker restarts" : "",
                    Message(cleaned.status()));
       continue;
     }
@@ -283,7 +288,12 @@ env::Task<void> ReplicaSet::CheckFollowers() {
 }
 
 env::Task<void> ReplicaSet::CloseIdleFiles() {
-  for (const auto& partition : partitions_.All()) co_await partition->CloseIdleFiles();
+  for (const auto& partition : partitions_.All()) co_await partition->CloseIdleFiles(env_.clock.WallTimeMs());
+}
+
+env::Task<void> ReplicaSet::ExpireProducers() {
+  for (const auto& partition : partitions_.All())
+    co_await partition->ExpireProducers(env_.clock.WallTimeMs());
 }
 
 env::Task<void> ReplicaSet::RemoveWhatIsDue() {

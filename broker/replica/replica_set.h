@@ -40,6 +40,7 @@ struct ReplicaSetOptions {
   int recovery_threads = 2;  // num.recovery.threads.per.data.dir
   // Of the map of a compaction's keys; asked as each begins.
   std::function<uint64_t()> cleaner_memory_bytes = [] { return uint64_t{128} << 20; };
+  IoThrottle::Rate cleaner_rate;  // log.cleaner.io.max.bytes.per.second. Null means no limit.
   storage::FlushTimes flush_times;
   std::function<std::vector<std::string>()> cordoned;  // paths (KIP-1066); null: none ever
   const ReplicationContext* replication = nullptr;     // null: there is but this broker
@@ -53,6 +54,12 @@ struct LogsHealth {
   double max_dirty_ratio = 0;        // of the dirtiest compacted log, when compaction looked last; 0 to 1
   int64_t ms_since_cleaner_ran = 0;  // since it looked last, or since the start
   FetchersHealth fetchers;
+  // The broker fills these in from its ReplicaRepairer and its LogScrubber.
+  uint64_t damaged_replicas = 0;
+  uint64_t damage_found = 0;
+  uint64_t repairs = 0;
+  uint64_t scrubbed_bytes = 0;
+  uint64_t scrub_passes = 0;
 };
 
 // A log directory with what is in it, for DescribeLogDirs.
@@ -99,6 +106,8 @@ class ReplicaSet : public metadata::MetadataPublisher, public StorageListener {
   env::Task<Status> WriteCheckpoints(std::optional<DirectoryId> only = std::nullopt);
   // Rolls, retention, expired producers; one partition after the other. Deleted files go after their delay.
   env::Task<void> ApplyRetention();
+  // Forgets the producers that have been idle for producer.id.expiration.ms.
+  env::Task<void> ExpireProducers();
   // Brings unflushed tails to the disk that have grown large or old, so that a recovery has little to read.
   env::Task<void> FlushTails();
   // Has every partition that is led here look at its followers.
@@ -111,7 +120,10 @@ class ReplicaSet : public metadata::MetadataPublisher, public StorageListener {
   // to the next call. One caller.
   env::Task<void> CleanLogs();
   // Makes a running CleanLogs return soon, and later ones at once. Any thread.
-  void StopCleaning() { cleaning_stopped_ = true; }
+  void StopCleaning() {
+    cleaning_stopped_ = true;
+    cleaner_throttle_.Stop();
+  }
   // Removes files and directories whose delay is over.
   env::Task<void> RemoveWhatIsDue();
 
@@ -237,8 +249,9 @@ class ReplicaSet : public metadata::MetadataPublisher, public StorageListener {
   std::map<TopicIdPartition, DirectoryId> preferred_directories_;  // of replicas that aren't here yet
   std::atomic<double> max_dirty_ratio_{0};
   std::atomic<int64_t> cleaner_ran_ms_;  // monotonic
-  // CleanLogs' own: corrupt, left alone until a restart.
-  std::set<std::weak_ptr<Partition>, std::owner_less<>> uncleanable_;
+  IoThrottle cleaner_throttle_{env_.clock, options_.cleaner_rate};
+  // The corrupt logs that CleanLogs() skips until their Partition::repair_count() has changed.
+  std::map<std::weak_ptr<Partition>, uint32_t, std::owner_less<>> uncleanable_;
   // The same of one call: what has failed, and the directories that take no checkpoints.
   std::set<TopicPartition> passed_over_;
   std::set<DirectoryId> unwritable_;

@@ -102,7 +102,9 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   }
   moves_quota_.Update(update);
   leader_quota_.Update(update);
+  const uint64_t quota_version = follower_quota_.version();
   follower_quota_.Update(update);
+  if (fetchers_ != nullptr && follower_quota_.version() != quota_version) co_await fetchers_->LookAgain();
   co_await RemoveGone(update);
   co_await RemoveUnloadable(UnloadableOf(update));
   // What it leads was passed over until now.

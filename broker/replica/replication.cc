@@ -209,16 +209,22 @@ std::optional<Replication::Proposal> Replication::ProposeShrinking(const LeaderV
   return Propose(std::move(stay), kNoNode);
 }
 
-std::optional<Replication::Proposal> Replication::ProposeHandover(const LeaderView& view) {
-  if (pending_ || in_flight_ || handover_refused_ == leader_epoch_) return std::nullopt;
+bool Replication::CanHandOver(const LeaderView& view) const {
+  const auto others = static_cast<int32_t>(in_sync_.size()) - (Contains(in_sync_, self_) ? 1 : 0);
+  return handover_refused_ != leader_epoch_ && others >= std::max(1, EffectiveMinimum(view));
+}
+
+std::optional<Replication::Proposal> Replication::ProposeHandover(const LeaderView& view,
+                                                                  Offset required_end) {
+  if (pending_ || in_flight_ || !CanHandOver(view)) return std::nullopt;
   std::vector<NodeId> stay;
   for (const NodeId id : in_sync_) {
     if (id == self_) continue;
     const Follower* follower = Find(id);
-    if (follower == nullptr || follower->end != view.log_end_offset) return std::nullopt;
+    if (follower == nullptr || follower->end < std::min(required_end, view.log_end_offset))
+      return std::nullopt;
     stay.push_back(id);
   }
-  if (stay.empty() || static_cast<int32_t>(stay.size()) < EffectiveMinimum(view)) return std::nullopt;
   std::optional<Proposal> proposal = Propose(std::move(stay), kNoNode);
   pending_->hands_over = true;
   return proposal;

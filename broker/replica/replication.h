@@ -112,7 +112,10 @@ class Replication {
   // That this leader leaves, as it can't write any more: another of the ISR leads then. Not where that would
   // leave too few of them, or one that hasn't everything; nor again in a leader epoch in which the controller
   // didn't know how to (Apache's doesn't).
-  std::optional<Proposal> ProposeHandover(const LeaderView& view);
+  // A follower that has reached `required_end` counts as having everything.
+  std::optional<Proposal> ProposeHandover(const LeaderView& view, Offset required_end = Offset(INT64_MAX));
+  // Returns false if a handover is impossible even after the followers have caught up.
+  bool CanHandOver(const LeaderView& view) const;
 
   Outcome OnVerdict(uint64_t id, const IsrVerdict& verdict);
   // The controller has said that another one leads in a newer epoch, which the metadata here doesn't tell

@@ -69,7 +69,10 @@ void ReplicationQuota::Update(const metadata::MetadataUpdate& update) {
   if (broker_changed) {
     const int64_t rate = RateOf(*update.after, node_id_, RateName(side_));
     // What was copied at another rate is no debt at this one.
-    if (bytes_per_second_.exchange(rate, std::memory_order_relaxed) != rate) free_at_us_.store(0);
+    if (bytes_per_second_.exchange(rate, std::memory_order_relaxed) != rate) {
+      free_at_us_.store(0);
+      ++version_;
+    }
   }
   if (side_ == Side::kDirectories) return;
   if (update.changes.everything) {
@@ -88,7 +91,9 @@ void ReplicationQuota::Update(const metadata::MetadataUpdate& update) {
     Replicas replicas = Parse(found->second);
     if (replicas.all || !replicas.partitions.empty()) (*after)[topic] = std::move(replicas);
   }
-  if (after != nullptr) throttled_.store(std::move(after));
+  if (after == nullptr) return;
+  throttled_.store(std::move(after));
+  ++version_;
 }
 
 bool ReplicationQuota::IsThrottled(const TopicPartition& partition) const {
@@ -109,6 +114,8 @@ int64_t ReplicationQuota::Record(uint64_t bytes, int64_t now_ms) {
   do {
     next_us = std::max(free_at_us, now_ms * 1000 - burst_us) + cost_us;
   } while (!free_at_us_.compare_exchange_weak(free_at_us, next_us, std::memory_order_relaxed));
+  // If the rate has just changed, the cost above must not become a debt at the new rate.
+  if (std::max<int64_t>(1, bytes_per_second()) != rate) free_at_us_.store(0);
   return next_us / 1000;
 }
 

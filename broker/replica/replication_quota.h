@@ -42,6 +42,9 @@ class ReplicationQuota {
     return free_at_ms() > now_ms && IsThrottled(partition);
   }
   int64_t bytes_per_second() const { return bytes_per_second_.load(std::memory_order_relaxed); }
+  // Increases whenever the rate or the set of throttled replicas changes. Delays that were computed for an
+  // older version are void.
+  uint64_t version() const { return version_.load(); }
 
  private:
   struct Replicas {
@@ -56,6 +59,7 @@ class ReplicationQuota {
   const NodeId node_id_;
   std::atomic<int64_t> bytes_per_second_{INT64_MAX};
   std::atomic<int64_t> free_at_us_{0};
+  std::atomic<uint64_t> version_{0};
   std::atomic<std::shared_ptr<const Throttled>> throttled_{std::make_shared<const Throttled>()};
 };
 

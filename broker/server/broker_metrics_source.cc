@@ -299,6 +299,11 @@ env::Task<ServerSample> BrokerMetricsSource::CollectServer() {
     sample.log_directories.emplace_back(path, std::ranges::count(logs.offline_directories, path) > 0);
   }
   sample.storage_errors = static_cast<int64_t>(logs.storage_errors);
+  sample.damaged_replicas = static_cast<int64_t>(logs.damaged_replicas);
+  sample.damage_found = static_cast<int64_t>(logs.damage_found);
+  sample.repairs = static_cast<int64_t>(logs.repairs);
+  sample.scrubbed_bytes = static_cast<int64_t>(logs.scrubbed_bytes);
+  sample.scrub_passes = static_cast<int64_t>(logs.scrub_passes);
   sample.max_dirty_percent = logs.max_dirty_ratio * 100;
   sample.time_since_last_compaction_ms = logs.ms_since_cleaner_ran;
   partitions_.clear();

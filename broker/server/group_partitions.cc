@@ -7,6 +7,7 @@
 
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/group_offsets.h"
+#include "broker/replica/log_verification.h"
 #include "broker/replica/partition_registry.h"
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/topic_metrics.h"
@@ -71,6 +72,8 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> GroupPartitionLog::Read(Pa
                                                                               Offset from, size_t max_bytes) {
   const auto partition = partitions_.Find(kConsumerOffsetsTopic, index);
   if (partition == nullptr) co_return NoLongerHere();
+  const Status verified = co_await replica::VerifyBeforeLoading(*partition, pool_, from, max_bytes);
+  if (!verified.ok()) co_return verified;
   env::FileSlice slice;
   Offset end;
   auto look = [&](storage::Log& log, Offset) -> Status {

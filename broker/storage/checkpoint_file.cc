@@ -124,7 +124,8 @@ StatusOr<std::vector<EpochStart>> ParseEpochCheckpoint(std::string_view text) {
   return epochs;
 }
 
-Status ReplaceFileUnsynced(env::FileSystem& file_system, const std::string& path, std::string_view content) {
+StatusOr<std::shared_ptr<env::File>> ReplaceFileUnsynced(env::FileSystem& file_system,
+                                                         const std::string& path, std::string_view content) {
   const std::string temporary = path + ".tmp";
   // A fresh file: in one that a crash left, old content could outlive a loss of power and pass for the new
   // one.
@@ -135,7 +136,8 @@ Status ReplaceFileUnsynced(env::FileSystem& file_system, const std::string& path
   }
   if (!file.ok()) return file.status();
   DOHLE_RETURN_IF_ERROR((*file)->WriteAt(0, content));
-  return file_system.Rename(temporary, path);
+  DOHLE_RETURN_IF_ERROR(file_system.Rename(temporary, path));
+  return std::shared_ptr<env::File>(*std::move(file));
 }
 
 }  // namespace dohle::storage

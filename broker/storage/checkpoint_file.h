@@ -36,7 +36,8 @@ std::string EncodeEpochCheckpoint(const std::vector<EpochStart>& epochs);
 StatusOr<std::vector<EpochStart>> ParseEpochCheckpoint(std::string_view text);
 
 // Replaces a file so that after a crash of this process it is there whole, old or new; after a loss of power
-// only once it is synced.
-Status ReplaceFileUnsynced(env::FileSystem& file_system, const std::string& path, std::string_view content);
+// only once it is synced. Returns the open file, which the caller must sync before closing it.
+StatusOr<std::shared_ptr<env::File>> ReplaceFileUnsynced(env::FileSystem& file_system,
+                                                         const std::string& path, std::string_view content);
 
 }  // namespace dohle::storage

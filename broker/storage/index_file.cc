@@ -59,7 +59,7 @@ Status IndexFile::Create(const SegmentPlace& place) {
 }
 
 void IndexFile::Begin() {
-  file_.Close();
+  file_ = SegmentFile();  // The old content is discarded, so it does not have to be synced.
   pending_.clear();
   written_ = 0;
   file_size_ = 0;
@@ -117,12 +117,12 @@ Status IndexFile::Write(const SegmentPlace& place) {
   if (pending_.empty()) return OkStatus();
   DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, Open(place));
   const uint64_t position = written_ * entry_size_;
+  file_.MarkWritten();
   DOHLE_RETURN_IF_ERROR(file->WriteAt(position, std::string_view(pending_)));
   written_ += pending_.size() / entry_size_;
   file_size_ = std::max(file_size_, position + pending_.size());
   pending_.clear();
   pending_.shrink_to_fit();
-  file_.Close();
   return OkStatus();
 }
 
@@ -131,6 +131,7 @@ Status IndexFile::Trim(const SegmentPlace& place) {
   const uint64_t used = written_ * entry_size_;
   if (file_size_ == used) return OkStatus();
   DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, Open(place));
+  file_.MarkWritten();
   DOHLE_RETURN_IF_ERROR(file->Truncate(used));
   file_size_ = used;
   return OkStatus();

@@ -64,7 +64,10 @@ class IndexFile {
   StatusOr<std::shared_ptr<env::File>> Open(const SegmentPlace& place) {
     return file_.ToWrite(place, suffix_);
   }
+  // These behave like the methods of SegmentFile.
   void CloseFile() { file_.Close(); }
+  bool unsynced() const { return file_.unsynced(); }
+  std::shared_ptr<env::File> TakeUnsynced() { return file_.TakeUnsynced(); }
 
  private:
   static constexpr size_t kWriteBytes = 512;

@@ -74,7 +74,8 @@ std::pair<LeaderEpoch, Offset> LeaderEpochCache::EndOffsetFor(LeaderEpoch epoch,
   return {(higher - 1)->epoch, higher->start_offset};
 }
 
-Status LeaderEpochCache::Save(env::FileSystem& file_system, const std::string& directory) const {
+StatusOr<std::shared_ptr<env::File>> LeaderEpochCache::Save(env::FileSystem& file_system,
+                                                            const std::string& directory) const {
   return ReplaceFileUnsynced(file_system, env::JoinPath(directory, kLeaderEpochFile),
                              EncodeEpochCheckpoint(entries_));
 }

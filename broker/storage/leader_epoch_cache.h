@@ -39,8 +39,8 @@ class LeaderEpochCache {
   std::pair<LeaderEpoch, Offset> EndOffsetFor(LeaderEpoch epoch, Offset log_end_offset) const;
 
   // Whole after a crash of the process, safe against a loss of power once synced with the next flush: epochs
-  // above the recovery point are found again in the batches.
-  Status Save(env::FileSystem& file_system, const std::string& directory) const;
+  // above the recovery point are found again in the batches. Returns the open file for that flush.
+  StatusOr<std::shared_ptr<env::File>> Save(env::FileSystem& file_system, const std::string& directory) const;
 
  private:
   std::vector<EpochStart> entries_;

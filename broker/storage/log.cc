@@ -20,6 +20,8 @@ namespace {
 
 // A snapshot at a flush, if so much was appended since the last: bounds what a restart replays.
 constexpr uint64_t kSnapshotBytes = 16 << 20;
+// Every roll keeps four files open until the next flush. This many rolls force a flush.
+constexpr size_t kMaxUnsyncedRolls = 16;
 
 }  // namespace
 
@@ -209,7 +211,8 @@ StatusOr<AppendResult> Log::Write(const Batches& batches, int64_t now_ms) {
   result.last_offset = log_end_offset_ - 1;
   result.log_start_offset = log_start_offset_;
   result.bytes = batches.bytes.size();
-  result.flush_due = log_end_offset_ - recovery_point_ >= config_->flush_messages;
+  result.flush_due = log_end_offset_ - recovery_point_ >= config_->flush_messages ||
+                     snapshots_->unsynced_count() >= kMaxUnsyncedRolls;
   return result;
 }
 
@@ -220,12 +223,10 @@ void Log::ApplyBatches(const Batches& batches) {
     NoteEpoch(header.leader_epoch, header.base_offset);
     const auto completed = producers_->Apply(header, batches.MarkerAt(header, position));
     if (completed && completed->aborted) {
-      Segment& active = segments_->active();
-      active.set_maybe_has_transaction_index(true);
       directory_entries_.Add();
       const Status written =
-          AppendToTransactionIndex(active.place(), {completed->producer_id, completed->first_offset,
-                                                    completed->last_offset, completed->last_stable_offset});
+          segments_->active().AddAbortedTransaction({completed->producer_id, completed->first_offset,
+                                                     completed->last_offset, completed->last_stable_offset});
       if (!written.ok()) log::Error("storage", "an aborted transaction is not indexed: {}", Message(written));
     }
     position += static_cast<size_t>(header.size());
@@ -252,7 +253,7 @@ Status Log::SaveEpochsIfDirty() {
     epochs_unsaved_ = false;
     return OkStatus();
   }
-  DOHLE_RETURN_IF_ERROR(epochs_->Save(*file_system_, directory_));
+  DOHLE_ASSIGN_OR_RETURN(unsynced_epochs_, epochs_->Save(*file_system_, directory_));
   epochs_unsaved_ = false;
   epochs_file_.Add();
   return OkStatus();
@@ -354,6 +355,9 @@ bool Log::KnowsProducer(ProducerId producer_id) const {
 }
 size_t Log::producer_count() const { return producers_->producers().size(); }
 std::vector<ProducerDescription> Log::DescribeProducers() const { return producers_->Describe(); }
+void Log::ExpireProducers(int64_t now_ms) {
+  producers_->RemoveExpired(now_ms, config_->producer_id_expiration_ms);
+}
 
 Status FlushPlan::Judge(Status synced) {
   const bool refused = absl::IsResourceExhausted(synced) || absl::IsPermissionDenied(synced);
@@ -379,7 +383,7 @@ Status Log::AddFilesToSync(size_t index, FlushPlan& plan) {
     if (aborted.ok()) plan.files.push_back(*std::move(aborted));
     if (!aborted.ok() && aborted.status().code() != StatusCode::kNotFound) return aborted.status();
   }
-  // The active segment's indexes are checked against its log at recovery, so only sealed ones are synced.
+  // The indexes of the active segment are synced only if they were written. See TakeUnsyncedFiles().
   if (index + 1 == segments_->size()) return OkStatus();
   for (IndexFile* entries : {&segment.offset_index().file(), &segment.time_index().file()}) {
     DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> opened, entries->Open(segment.place()));
@@ -387,6 +391,23 @@ Status Log::AddFilesToSync(size_t index, FlushPlan& plan) {
   }
   segment.CloseFiles();
   return OkStatus();
+}
+
+// This is the last step of planning, so that a failed plan does not close descriptors without syncing them.
+void Log::TakeUnsyncedFiles(FlushPlan& plan) {
+  for (size_t i = segments_->FirstToFlush(recovery_point_); i < segments_->size(); ++i) {
+    segments_->at(i).TakeUnsyncedFiles(plan.files);
+    if (i + 1 < segments_->size()) segments_->at(i).CloseFiles();
+  }
+  for (std::shared_ptr<env::File>& file : snapshots_->TakeUnsynced()) plan.files.push_back(std::move(file));
+  if (unsynced_epochs_ != nullptr) plan.files.push_back(std::exchange(unsynced_epochs_, nullptr));
+}
+
+bool Log::has_unsynced_files() const {
+  for (size_t i = segments_->FirstToFlush(recovery_point_); i < segments_->size(); ++i) {
+    if (segments_->at(i).has_unsynced_files()) return true;
+  }
+  return unsynced_epochs_ != nullptr || snapshots_->unsynced_count() > 0;
 }
 
 StatusOr<FlushPlan> Log::PlanFlush(FlushBy by) {
@@ -398,27 +419,33 @@ StatusOr<FlushPlan> Log::PlanFlush(FlushBy by) {
   if (!needs_flush()) return plan;
   DOHLE_RETURN_IF_ERROR(SaveEpochsIfDirty());
   for (size_t i = segments_->FirstToFlush(recovery_point_); i < segments_->size(); ++i) {
-    // On a full disk the active segment's entries are written later.
-    const Status indexed = segments_->at(i).WriteIndexes();
-    if (i + 1 < segments_->size()) DOHLE_RETURN_IF_ERROR(indexed);
+    if (i + 1 < segments_->size()) {
+      DOHLE_RETURN_IF_ERROR(segments_->at(i).WriteIndexes());
+    } else if (config_->flush_messages == INT64_MAX) {
+      // With flush.messages, producers would wait for two more syncs. The entries are then written later, as
+      // they are on a full disk.
+      (void)segments_->at(i).WriteIndexes();
+    }
     if (by == FlushBy::kFiles) DOHLE_RETURN_IF_ERROR(AddFilesToSync(i, plan));
   }
   // Without one a restart replays more, no worse.
   if (snapshots_->bytes_since() >= kSnapshotBytes &&
       snapshots_->Take(*file_system_, directory_, *producers_).ok())
     directory_entries_.Add();
-  if (epochs_file_.pending()) {
+  if (epochs_file_.pending() && unsynced_epochs_ == nullptr) {
     DOHLE_ASSIGN_OR_RETURN(
         std::unique_ptr<env::File> file,
         file_system_->Open(env::JoinPath(directory_, kLeaderEpochFile), env::OpenMode::kReadWrite));
     plan.files.push_back(std::move(file));
-    directory_entries_.Add();
   }
+  if (epochs_file_.pending()) directory_entries_.Add();
   if (directory_entries_.pending()) plan.directories.push_back(directory_);
   if (parent_entries_.pending()) plan.directories.push_back(env::ParentPath(directory_));
   plan.epoch_changes = epochs_file_.made;
   plan.directory_changes = directory_entries_.made;
   plan.parent_changes = parent_entries_.made;
+  TakeUnsyncedFiles(plan);
+  // A sync of the file system reports the write-back errors of closed files as well.
   if (by == FlushBy::kFileSystem) plan.files.clear();
   return plan;
 }
@@ -438,7 +465,7 @@ void Log::MarkFlushed(const FlushPlan& plan, int64_t now_ms) {
 
 bool Log::needs_flush() const {
   return recovery_point_ < log_end_offset_ || directory_entries_.pending() || epochs_unsaved_ ||
-         epochs_file_.pending();
+         epochs_file_.pending() || has_unsynced_files();
 }
 
 void Log::CloseIdleFiles() {

@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/storage/damage.h"
 #include "broker/storage/log_config.h"
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
@@ -43,6 +44,9 @@ struct LogOpenOptions {
   Offset recovery_point{0};     // of the checkpoint, 0 without
   bool clean_shutdown = false;  // .kafka_cleanshutdown was there: nothing is scanned
   bool was_cleaned = false;     // offsets may be missing between segments past the recovery point, too
+  // True if the two offsets above come from the checkpoints of a log directory. The loader then compares the
+  // files with them, and treats invalid or missing records below the recovery point as damage.
+  bool has_checkpoints = false;
   int64_t now_ms = 0;
 };
 
@@ -72,8 +76,10 @@ struct AppendResult {
   Offset last_offset{-1};
   int64_t log_append_time_ms = -1;  // -1 with CreateTime; of a duplicate: its largest timestamp
   Offset log_start_offset{0};
-  uint64_t bytes = 0;      // written
-  bool flush_due = false;  // flush.messages is reached: flush before the answer
+  uint64_t bytes = 0;  // written
+  // The caller must flush before it responds, because flush.messages is reached or because too many files
+  // are being kept open for the next flush.
+  bool flush_due = false;
 };
 
 // A transaction that ended with an abort marker, as Fetch answers carry it.
@@ -103,6 +109,9 @@ struct ReadResult {
   Offset segment_base_offset{0};
   uint64_t position = 0;  // within the segment
   std::vector<AbortedTransaction> aborted;
+  // Set if the first batch starts after the requested offset or has an unexpected leader epoch. The former is
+  // normal in a compacted log.
+  std::optional<Damage> irregularity;
 };
 
 struct TimestampedOffset {
@@ -169,6 +178,13 @@ class Log {
   Status CreateFiles();
   ~Log();  // without Close(): as a crash
 
+  // Returns the problems that Open() noticed, or null if there were none.
+  const LoadFindings* load_findings() const { return load_findings_.get(); }
+  // Stores `damage` in the log's directory, where the next Open() finds it. Blocks.
+  Status SaveDamage(std::span<const Damage> damage) {
+    return WriteDamageCheckpoint(*file_system_, directory_, damage);
+  }
+
   // Leader: gives offsets, leader epoch (and with LogAppendTime the timestamp, recomputing the CRC) to the
   // validated batches, in place in `batches`, and appends them. One batch, or several for our own origins.
   StatusOr<AppendResult> Append(std::span<char> batches, AppendOrigin origin, LeaderEpoch leader_epoch,
@@ -184,7 +200,9 @@ class Log {
   // they leave expensive batches to the caller (see deferred_record_search.h).
   StatusOr<std::optional<TimestampedOffset>> OffsetForTimestamp(int64_t timestamp_ms, Offset upper_bound,
                                                                 DeferredRecordSearch* deferred = nullptr);
-  StatusOr<std::optional<TimestampedOffset>> MaxTimestamp(DeferredRecordSearch* deferred = nullptr);
+  // Returns the first record with the greatest timestamp in [log_start_offset, upper_bound) (KIP-734).
+  StatusOr<std::optional<TimestampedOffset>> MaxTimestamp(Offset upper_bound = Offset(INT64_MAX),
+                                                          DeferredRecordSearch* deferred = nullptr);
   LeaderEpoch EpochForOffset(Offset offset) const;
   LeaderEpoch latest_epoch() const;
   EpochEnd EndOffsetForEpoch(LeaderEpoch epoch) const;
@@ -215,6 +233,8 @@ class Log {
   bool KnowsProducer(ProducerId producer_id) const;
   bool HasOngoingTransaction(ProducerId producer_id, ProducerEpoch epoch) const;
   std::vector<ProducerDescription> DescribeProducers() const;
+  // Forgets producers without an open transaction that have been idle for producer.id.expiration.ms.
+  void ExpireProducers(int64_t now_ms);
 
   // Flushing. Nothing to do: a plan without files. With kFileSystem the caller syncs the whole file system,
   // and Execute isn't called.
@@ -222,6 +242,9 @@ class Log {
   StatusOr<FlushPlan> PlanFlush(FlushBy by = FlushBy::kFiles);
   void MarkFlushed(const FlushPlan& plan, int64_t now_ms);
   bool needs_flush() const;  // PlanFlush would find something
+  // Returns true if written files are being kept open for the next flush. The plan takes them over, so every
+  // plan must be executed.
+  bool has_unsynced_files() const;
 
   // Removes everything at and after `offset`, and syncs: what was cut off must not come back behind what is
   // appended next. A batch that holds `offset` goes as a whole: the log ends where it began then, or at the
@@ -242,7 +265,8 @@ class Log {
   // Files renamed to *.deleted since the last call: to be removed after file.delete.delay.ms.
   std::vector<std::string> TakeDeletedFiles();
 
-  // Closes file descriptors that nobody used since the last call. The next use opens them again.
+  // Closes file descriptors that were not used since the last call. The next use opens them again. Files with
+  // unsynced writes stay open.
   void CloseIdleFiles();
   // Writes what a clean shutdown needs (index tails, producer snapshot) and syncs it. Nothing may follow.
   Status Close();
@@ -258,6 +282,8 @@ class Log {
   friend class LogLoader;
   friend class LogCleaner;
   friend class FutureLog;
+  friend class SegmentRepair;
+  friend struct SegmentView;
   Log();
 
   struct Batches;
@@ -277,6 +303,9 @@ class Log {
   StatusOr<std::optional<TimestampedOffset>> SearchTimestamp(Segment& segment, int64_t timestamp_ms,
                                                              Offset upper_bound,
                                                              DeferredRecordSearch* deferred);
+  StatusOr<std::optional<TimestampedOffset>> MaxTimestampIn(Segment& segment, Offset upper_bound,
+                                                            DeferredRecordSearch* deferred);
+  void TakeUnsyncedFiles(FlushPlan& plan);
   Status RemoveSegment(size_t segment);
   Status AddFilesToSync(size_t segment, FlushPlan& plan);
   Status ReloadProducers(Offset end_offset, int64_t now_ms);
@@ -303,6 +332,8 @@ class Log {
   bool epochs_unsaved_ =
       false;                 // the file lags behind (disk full): tried again with the next change or flush
   ChangeCount epochs_file_;  // writes of the epochs' file
+  std::shared_ptr<env::File> unsynced_epochs_;  // The descriptor of the last write, until a flush takes it.
+  std::unique_ptr<LoadFindings> load_findings_;
   ChangeCount directory_entries_;
   ChangeCount parent_entries_;  // our own name, in the log directory
   // Until its files are there: what its partition.metadata is to say.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/storage/batch_checks.h"
 #include "broker/storage/batch_scanner.h"
 #include "broker/storage/producer_snapshot_files.h"
 #include "broker/storage/segment_list.h"
@@ -160,9 +161,6 @@ StatusOr<std::unique_ptr<env::File>> LogCleaner::OpenSegment(const SegmentToClea
 // False: the map is full.
 StatusOr<bool> LogCleaner::MapBatch(std::string_view batch, CleanedTransactions& transactions) {
   const BatchHeader header = DecodeBatchHeader(batch.data());
-  if (!BatchCrcMatches(batch))
-    return MakeStatus(StatusCode::kDataLoss, "{}: the batch at offset {} is corrupt: wrong CRC", name_,
-                      header.base_offset.value());
   if (header.last_offset() < cleanliness_.first_dirty) return true;
   bool ignored = true;
   if (header.control()) {
@@ -187,39 +185,54 @@ StatusOr<bool> LogCleaner::MapBatch(std::string_view batch, CleanedTransactions&
   return true;
 }
 
-Status LogCleaner::MapSegment(const SegmentToClean& segment, CleanedTransactions& transactions,
-                              const std::atomic<bool>& stop, bool* full) {
-  DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file, OpenSegment(segment));
-  WholeBatchReader reader(*file, 0, segment.bytes, kReadBytes);
+StatusOr<bool> LogCleaner::VisitBatches(size_t end_segment, uint64_t max_bytes, const std::atomic<bool>& stop,
+                                        absl::FunctionRef<StatusOr<bool>(std::string_view batch)> visit) {
+  step_bytes_ = 0;
   std::string made;
-  while (reader.position() < segment.bytes) {
-    DOHLE_RETURN_IF_ERROR(CheckGoingOn(stop));
-    DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
-    if (batch.empty())
-      return MakeStatus(StatusCode::kDataLoss, "{} has no whole batch at position {}",
-                        PlaceOf(segment.base_offset, "").Path(kLogSuffix), reader.position());
-    DOHLE_ASSIGN_OR_RETURN(const bool fits, MapBatch(ReadableBatch(batch, made), transactions));
-    if (fits) continue;
-    *full = true;
-    return OkStatus();
+  for (; cursor_->segment < end_segment; cursor_ = Cursor{cursor_->segment + 1}) {
+    const SegmentToClean& segment = segments_[cursor_->segment];
+    DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file, OpenSegment(segment));
+    // A damaged base offset could make an old record replace a newer one, so offsets are checked as well.
+    const BatchRules rules{.end_offset = segment.end_offset, .gaps_allowed = true};
+    CheckedBatchReader reader(*file, cursor_->position, segment.bytes,
+                              std::max(cursor_->next_offset, segment.base_offset), rules,
+                              static_cast<size_t>(std::min<uint64_t>(kReadBytes, max_bytes)));
+    while (reader.position() < segment.bytes) {
+      DOHLE_RETURN_IF_ERROR(CheckGoingOn(stop));
+      if (step_bytes_ >= max_bytes) return false;
+      DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
+      if (batch.empty()) {
+        return MakeStatus(StatusCode::kDataLoss, "in {}, {}",
+                          PlaceOf(segment.base_offset, "").Path(kLogSuffix), Describe(*reader.damage()));
+      }
+      step_bytes_ += batch.size();
+      cursor_->position = reader.position();
+      cursor_->next_offset = reader.next_offset();
+      DOHLE_ASSIGN_OR_RETURN(const bool continues, visit(ReadableBatch(batch, made)));
+      if (!continues) return true;
+    }
   }
-  // Offsets may be missing at its end.
-  latest_offset_ = std::max(latest_offset_, segment.end_offset - 1);
-  return OkStatus();
+  return true;
 }
 
-Status LogCleaner::BuildOffsetMap(const std::atomic<bool>& stop) {
-  std::vector<AbortedTransactionEntry> aborted;
-  for (const AbortedTransactionEntry& entry : aborted_) {
-    if (entry.last_offset >= cleanliness_.first_dirty) aborted.push_back(entry);
+Status LogCleaner::BuildOffsetMap(const std::atomic<bool>& stop, uint64_t max_bytes) {
+  if (!cursor_) {
+    std::vector<AbortedTransactionEntry> aborted;
+    for (const AbortedTransactionEntry& entry : aborted_) {
+      if (entry.last_offset >= cleanliness_.first_dirty) aborted.push_back(entry);
+    }
+    transactions_.emplace(std::move(aborted));
+    cursor_ = Cursor{static_cast<size_t>(std::ranges::count_if(segments_, [&](const SegmentToClean& segment) {
+      return segment.end_offset <= cleanliness_.first_dirty;
+    }))};
   }
-  CleanedTransactions transactions(std::move(aborted));
-  bool full = false;
-  for (const SegmentToClean& segment : segments_) {
-    if (full) break;
-    if (segment.end_offset > cleanliness_.first_dirty)
-      DOHLE_RETURN_IF_ERROR(MapSegment(segment, transactions, stop, &full));
-  }
+  const auto map = [this](std::string_view batch) { return MapBatch(batch, *transactions_); };
+  DOHLE_ASSIGN_OR_RETURN(const bool complete, VisitBatches(segments_.size(), max_bytes, stop, map));
+  if (!complete) return OkStatus();
+  // The last segment that was mapped completely may lack offsets at its end.
+  if (cursor_->segment > 0)
+    latest_offset_ = std::max(latest_offset_, segments_[cursor_->segment - 1].end_offset - 1);
+  cursor_.reset();
   std::erase_if(segments_,
                 [&](const SegmentToClean& segment) { return segment.base_offset > latest_offset_; });
   groups_ = GroupSegments(segments_, *config_);
@@ -227,53 +240,47 @@ Status LogCleaner::BuildOffsetMap(const std::atomic<bool>& stop) {
   return OkStatus();
 }
 
-Status LogCleaner::CopySegment(const SegmentToClean& segment, BatchCleaner& cleaner, Segment& into,
-                               const std::atomic<bool>& stop) {
-  DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file, OpenSegment(segment));
-  WholeBatchReader reader(*file, 0, segment.bytes, kReadBytes);
-  BatchWriter writer(into, config_->index_interval_bytes);
-  std::string made;
-  while (reader.position() < segment.bytes) {
-    DOHLE_RETURN_IF_ERROR(CheckGoingOn(stop));
-    DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
-    if (batch.empty())
-      return MakeStatus(StatusCode::kDataLoss, "{} has no whole batch at position {}",
-                        PlaceOf(segment.base_offset, "").Path(kLogSuffix), reader.position());
-    DOHLE_RETURN_IF_ERROR(cleaner.Clean(ReadableBatch(batch, made), writer.buffer()));
-    DOHLE_RETURN_IF_ERROR(writer.Added());
-  }
-  return writer.Write();
-}
-
-Status LogCleaner::CleanGroup(const std::atomic<bool>& stop) {
-  const SegmentGroup group = groups_[next_group_];
-  const SegmentPlace place = PlaceOf(segments_[group.first].base_offset, kCleanedSuffix);
+Status LogCleaner::StartGroup() {
+  const size_t first = groups_[next_group_].first;
+  const SegmentPlace place = PlaceOf(segments_[first].base_offset, kCleanedSuffix);
   cleaned_ = place.base_offset;
-  cleaned_has_aborted_ = false;
   DOHLE_RETURN_IF_ERROR(file_system_.Remove(place.Path(kTransactionIndexSuffix)));
   auto created = Segment::Create(place, now_ms_);
   if (created.status().code() == StatusCode::kNotFound) return Changed(name_);
   if (!created.ok()) return created.status();
-  Segment& cleaned = **created;
+  output_ = *std::move(created);
+  cursor_ = Cursor{first};
+  return OkStatus();
+}
+
+Status LogCleaner::CleanGroup(const std::atomic<bool>& stop, uint64_t max_bytes) {
+  if (!cursor_) DOHLE_RETURN_IF_ERROR(StartGroup());
+  const SegmentGroup group = groups_[next_group_];
   BatchCleaner cleaner(
       {map_, latest_offset_, last_records_, *config_, cleanliness_.first_uncleanable, now_ms_},
       *transactions_);
-  for (size_t i = group.first; i < group.first + group.count; ++i)
-    DOHLE_RETURN_IF_ERROR(CopySegment(segments_[i], cleaner, cleaned, stop));
-  for (const AbortedTransactionEntry& entry : transactions_->TakeRetained()) {
-    DOHLE_RETURN_IF_ERROR(AppendToTransactionIndex(place, entry));
-    cleaned_has_aborted_ = true;
-  }
-  DOHLE_RETURN_IF_ERROR(cleaned.Seal());
-  DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, cleaned.file());
-  DOHLE_RETURN_IF_ERROR(file->Sync());
-  DOHLE_RETURN_IF_ERROR(cleaned.SyncIndexes());
-  if (cleaned_has_aborted_) {
-    DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> aborted,
-                           file_system_.Open(place.Path(kTransactionIndexSuffix), env::OpenMode::kReadWrite));
-    DOHLE_RETURN_IF_ERROR(aborted->Sync());
-  }
-  result_.bytes_after += cleaned.size();
+  BatchWriter writer(*output_, config_->index_interval_bytes);
+  const auto copy = [&](std::string_view batch) -> StatusOr<bool> {
+    const size_t buffered = writer.buffer().size();
+    DOHLE_RETURN_IF_ERROR(cleaner.Clean(batch, writer.buffer()));
+    step_bytes_ += writer.buffer().size() - buffered;
+    DOHLE_RETURN_IF_ERROR(writer.Added());
+    return true;
+  };
+  DOHLE_ASSIGN_OR_RETURN(const bool complete, VisitBatches(group.first + group.count, max_bytes, stop, copy));
+  DOHLE_RETURN_IF_ERROR(writer.Write());
+  return complete ? FinishGroup() : OkStatus();
+}
+
+Status LogCleaner::FinishGroup() {
+  for (const AbortedTransactionEntry& entry : transactions_->TakeRetained())
+    DOHLE_RETURN_IF_ERROR(output_->AddAbortedTransaction(entry));
+  cleaned_has_aborted_ = output_->maybe_has_transaction_index();
+  DOHLE_RETURN_IF_ERROR(output_->Seal());
+  DOHLE_RETURN_IF_ERROR(output_->Sync());
+  result_.bytes_after += output_->size();
+  output_.reset();
+  cursor_.reset();
   return OkStatus();
 }
 

@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "broker/storage/batch_cleaner.h"
 #include "broker/storage/cleaned_transactions.h"
 #include "broker/storage/cleaning_plan.h"
@@ -52,11 +53,16 @@ class LogCleaner {
   ~LogCleaner();
   LogCleaner(const LogCleaner&) = delete;
 
-  // `stop` ends a step early, with kCancelled.
-  Status BuildOffsetMap(const std::atomic<bool>& stop);
+  // BuildOffsetMap() and CleanGroup() return after they have read and written about `max_bytes`, so that the
+  // caller can throttle them. The caller repeats each until step_complete() is true. `stop` ends them early,
+  // with kCancelled.
+  Status BuildOffsetMap(const std::atomic<bool>& stop, uint64_t max_bytes = UINT64_MAX);
+  bool step_complete() const { return !cursor_.has_value(); }
+  // Returns the number of bytes that the last call of either function has read and written.
+  uint64_t step_bytes() const { return step_bytes_; }
   bool done() const { return next_group_ >= groups_.size(); }
   // Writes the next group's *.cleaned files and syncs them.
-  Status CleanGroup(const std::atomic<bool>& stop);
+  Status CleanGroup(const std::atomic<bool>& stop, uint64_t max_bytes = UINT64_MAX);
   // Puts them in the place of the old ones.
   Status Install(Log& log);
 
@@ -69,11 +75,14 @@ class LogCleaner {
   LogCleaner(Log& log, const Cleanliness& cleanliness, const CleaningLimits& limits, const HashKey& hash_key,
              int64_t now_ms);
   static StatusOr<std::vector<SegmentToClean>> InactiveSegments(Log& log, bool times);
-  Status MapSegment(const SegmentToClean& segment, CleanedTransactions& transactions,
-                    const std::atomic<bool>& stop, bool* full);
+  // Passes the batches from the cursor up to the segment `end_segment` to `visit`, which returns false to
+  // stop. Returns true if no batches remain or `visit` has stopped, and false if the step has used up
+  // `max_bytes`.
+  StatusOr<bool> VisitBatches(size_t end_segment, uint64_t max_bytes, const std::atomic<bool>& stop,
+                              absl::FunctionRef<StatusOr<bool>(std::string_view batch)> visit);
+  Status StartGroup();
+  Status FinishGroup();
   StatusOr<bool> MapBatch(std::string_view batch, CleanedTransactions& transactions);
-  Status CopySegment(const SegmentToClean& segment, BatchCleaner& cleaner, Segment& into,
-                     const std::atomic<bool>& stop);
   SegmentPlace PlaceOf(Offset base_offset, std::string_view state) const;
   StatusOr<std::unique_ptr<env::File>> OpenSegment(const SegmentToClean& segment) const;
   Status Replace(Log& log, Offset base);
@@ -98,6 +107,15 @@ class LogCleaner {
   std::optional<Offset> cleaned_;  // the base of the *.cleaned files that are there
   bool cleaned_has_aborted_ = false;
   CleaningResult result_;
+  // The place at which an incomplete step continues.
+  struct Cursor {
+    size_t segment = 0;
+    uint64_t position = 0;
+    Offset next_offset{0};
+  };
+  std::optional<Cursor> cursor_;
+  uint64_t step_bytes_ = 0;
+  std::unique_ptr<Segment> output_;  // The cleaned segment while it is being written.
 };
 
 }  // namespace dohle::storage

@@ -182,6 +182,7 @@ TEST_F(LogFaultTest, WithoutANewSegmentAllButTheLastAreDeleted) {
 
 TEST_F(LogFaultTest, TooManyOpenFilesPasses) {
   ASSERT_TRUE(Append().ok());
+  Flush();  // Only synced files are closed.
   log_->CloseIdleFiles();
   log_->CloseIdleFiles();
   const int fault = disk_.AddFault({.op = env::DiskOp::kOpen, .kind = env::DiskFaultKind::kTooManyFiles});

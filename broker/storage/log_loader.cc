@@ -1,7 +1,9 @@
 #include "broker/storage/log_loader.h"
 
 #include <algorithm>
+#include <set>
 
+#include "broker/storage/batch_checks.h"
 #include "broker/storage/batch_scanner.h"
 #include "broker/storage/leader_epoch_cache.h"
 #include "broker/storage/log_internal.h"
@@ -19,6 +21,14 @@ namespace {
 bool IsUnfinished(const env::DirectoryEntry& entry) {
   const std::string_view name = entry.name;
   return name.ends_with(kCleanedSuffix) || name.ends_with(kDeletedSuffix) || name.ends_with(kSwapSuffix);
+}
+
+// A recovery writes the indexes of every log. Keeping thousands of them open until the first flush could
+// exhaust the descriptors, and the next recovery or the scrubber would rebuild a lost index anyway.
+void CloseRecoveredFiles(Segment& segment) {
+  segment.offset_index().file().TakeUnsynced();
+  segment.time_index().file().TakeUnsynced();
+  segment.CloseFiles();
 }
 
 }  // namespace
@@ -41,15 +51,24 @@ Status LogLoader::Load() {
 
   DOHLE_ASSIGN_OR_RETURN(std::vector<env::DirectoryEntry> entries,
                          options_.file_system->List(options_.directory));
-  if (std::any_of(entries.begin(), entries.end(), IsUnfinished)) {
+  const bool interrupted = std::any_of(entries.begin(), entries.end(), IsUnfinished);
+  if (interrupted) {
     DOHLE_RETURN_IF_ERROR(RemoveTemporaryFiles(entries));
     DOHLE_RETURN_IF_ERROR(FinishSwaps(entries));
   }
   DOHLE_RETURN_IF_ERROR(OpenSegments(entries));
+  // An interrupted deletion or compaction leaves the same traces as a lost segment.
+  if (options_.has_checkpoints && !interrupted) DOHLE_RETURN_IF_ERROR(RestoreMissingSegments(entries));
+  DOHLE_RETURN_IF_ERROR(RemoveOrphanedIndexes(entries));
+  epochs_loaded_ = !log_.epochs_->entries().empty();
   log_.recovery_point_ = options_.recovery_point;
   if (!options_.clean_shutdown) DOHLE_RETURN_IF_ERROR(RecoverTail());
   DOHLE_RETURN_IF_ERROR(FindLogEnd());
-  if (!epochs.ok()) DOHLE_RETURN_IF_ERROR(RebuildEpochs());
+  if (options_.has_checkpoints && log_.log_end_offset_ < options_.recovery_point)
+    findings().lost_flushed_records = true;
+  const bool epochs_missing =
+      options_.has_checkpoints && !epochs_loaded_ && options_.recovery_point > Offset(0);
+  if (!epochs.ok() || epochs_missing) DOHLE_RETURN_IF_ERROR(RebuildEpochs());
   log_.log_start_offset_ = std::max(options_.log_start_offset, log_.segments_->at(0).base_offset());
   log_.recovery_point_ = options_.clean_shutdown ? log_.log_end_offset_
                                                  : std::min(options_.recovery_point, log_.log_end_offset_);
@@ -64,6 +83,12 @@ Status LogLoader::Load() {
   // The log may end where a batch does, and yet there was more.
   if (log_.snapshots_->latest() > log_.log_end_offset_) cut_ = true;
   DOHLE_RETURN_IF_ERROR(LoadProducers(log_.log_end_offset_, options_.now_ms));
+  const auto is_damage_checkpoint = [](const env::DirectoryEntry& entry) {
+    return entry.name == kDamageCheckpointFile;
+  };
+  if (std::any_of(entries.begin(), entries.end(), is_damage_checkpoint))
+    DOHLE_RETURN_IF_ERROR(LoadDamageCheckpoint());
+  log_.unsynced_epochs_.reset();  // The first flush opens the file again. See CloseRecoveredFiles().
   // No file that speaks of what was cut off may come back once the log has grown past it.
   return cut_ ? options_.file_system->SyncDirectory(options_.directory) : OkStatus();
 }
@@ -142,13 +167,6 @@ Status LogLoader::OpenSegments(const std::vector<env::DirectoryEntry>& entries) 
     if (parts->suffix == kTransactionIndexSuffix) with_transactions.push_back(parts->base_offset);
   }
   std::sort(logs.begin(), logs.end());
-  for (const env::DirectoryEntry& entry : entries) {
-    const auto parts = ParseSegmentFileName(entry.name);
-    const bool index = parts && (parts->suffix == kIndexSuffix || parts->suffix == kTimeIndexSuffix ||
-                                 parts->suffix == kTransactionIndexSuffix);
-    if (index && !std::binary_search(logs.begin(), logs.end(), parts->base_offset))
-      DOHLE_RETURN_IF_ERROR(options_.file_system->Remove(PathOf(entry.name)));
-  }
   log_.snapshots_ = std::make_unique<ProducerSnapshotFiles>(std::move(snapshots));
   for (const Offset base : logs) {
     DOHLE_ASSIGN_OR_RETURN(
@@ -161,6 +179,85 @@ Status LogLoader::OpenSegments(const std::vector<env::DirectoryEntry>& entries) 
   return OkStatus();
 }
 
+Status LogLoader::RemoveOrphanedIndexes(const std::vector<env::DirectoryEntry>& entries) {
+  for (const env::DirectoryEntry& entry : entries) {
+    const auto parts = ParseSegmentFileName(entry.name);
+    const bool index = parts && (parts->suffix == kIndexSuffix || parts->suffix == kTimeIndexSuffix ||
+                                 parts->suffix == kTransactionIndexSuffix);
+    if (index && !log_.segments_->HasBase(parts->base_offset))
+      DOHLE_RETURN_IF_ERROR(options_.file_system->Remove(PathOf(entry.name)));
+  }
+  return OkStatus();
+}
+
+LoadFindings& LogLoader::findings() {
+  if (log_.load_findings_ == nullptr) log_.load_findings_ = std::make_unique<LoadFindings>();
+  return *log_.load_findings_;
+}
+
+// Puts an empty segment in the place of each one that has disappeared, so that a repair can fill it. Without
+// this, the loss of the first segment would raise the log start offset, and followers would delete their
+// copies.
+Status LogLoader::RestoreMissingSegments(const std::vector<env::DirectoryEntry>& entries) {
+  SegmentList& segments = *log_.segments_;
+  if (segments.empty()) return OkStatus();
+  std::set<Offset> lost;
+  for (const env::DirectoryEntry& entry : entries) {
+    const auto parts = ParseSegmentFileName(entry.name);
+    if (parts && parts->suffix == kIndexSuffix && !segments.HasBase(parts->base_offset))
+      lost.insert(parts->base_offset);
+  }
+  // The first leader epoch starts at the log start offset, which reveals a first segment that left no index.
+  if (!log_.epochs_->entries().empty()) {
+    const Offset start = std::max(log_.epochs_->entries().front().start_offset, options_.log_start_offset);
+    if (start < segments.at(0).base_offset() && (lost.empty() || start < *lost.begin())) lost.insert(start);
+  }
+  for (const Offset base : lost) {
+    if (base >= std::min(options_.recovery_point, segments.active().base_offset())) break;
+    const bool is_first = base < segments.at(0).base_offset();
+    const size_t next = is_first ? 0 : segments.IndexOf(base) + 1;
+    const Offset end = segments.at(next).base_offset();
+    if (end <= options_.log_start_offset) continue;
+    if (!is_first) {
+      // The index may be left over from a segment that compaction has merged into the previous one.
+      const StatusOr<Offset> previous_end = segments.at(next - 1).ReadNextOffset();
+      segments.at(next - 1).CloseFiles();
+      if (!previous_end.ok() || *previous_end > base) continue;
+    }
+    DOHLE_ASSIGN_OR_RETURN(
+        std::unique_ptr<Segment> segment,
+        Segment::Create({options_.file_system, &log_.directory_, base, ""}, options_.now_ms));
+    segment->set_maybe_has_transaction_index(true);
+    segments.Insert(std::move(segment));
+    log_.directory_entries_.Add();
+    findings().missing.push_back({Damage::Kind::kMissing, std::max(base, options_.log_start_offset), end});
+  }
+  return OkStatus();
+}
+
+// The files may have been restored since the checkpoint was written, so no entry is believed without a check.
+Status LogLoader::LoadDamageCheckpoint() {
+  findings().has_damage_checkpoint = true;
+  for (const Damage& damage : ReadDamageCheckpoint(*options_.file_system, options_.directory)) {
+    findings().suspects.push_back(damage.first_offset);
+    if (damage.kind != Damage::Kind::kMissing) continue;
+    // A verification would mistake the gap for the result of compaction.
+    const auto found =
+        log_.segments_->at(log_.segments_->IndexOf(damage.first_offset)).Find(damage.first_offset);
+    if (!found.ok() && !IndicatesDamage(found.status())) return found.status();
+    if (found.ok() && !found->has_value()) findings().missing.push_back(damage);
+  }
+  return OkStatus();
+}
+
+// Returns the offset below which the records of the segment are known to have reached the disk.
+Offset LogLoader::SyncedEnd(size_t segment) const {
+  const SegmentList& segments = *log_.segments_;
+  if (!options_.has_checkpoints) return Offset(0);
+  if (segment + 1 == segments.size()) return options_.recovery_point;
+  return std::min(options_.recovery_point, segments.at(segment + 1).base_offset());
+}
+
 Status LogLoader::RecoverTail() {
   SegmentList& segments = *log_.segments_;
   if (segments.empty()) return OkStatus();
@@ -169,14 +266,17 @@ Status LogLoader::RecoverTail() {
     Segment& segment = segments.at(i);
     SegmentRecovery recovery(segment);
     const auto look = [&](const BatchHeader& header) {
+      // The checkpoint already covers synced batches, whose epoch field may be damaged.
+      if (epochs_loaded_ && header.base_offset < SyncedEnd(i)) return;
       log_.NoteEpoch(header.leader_epoch, header.base_offset);
     };
     DOHLE_ASSIGN_OR_RETURN(
         const SegmentRecovery::Result result,
-        recovery.Recover(options_.recovery_point, options_.config->index_interval_bytes, look));
+        recovery.Recover(options_.recovery_point, SyncedEnd(i), options_.config->index_interval_bytes, look));
     scanned += result.scanned_bytes;
     log_.unflushed_bytes_ += result.scanned_bytes;
-    segment.CloseFiles();
+    CloseRecoveredFiles(segment);
+    if (result.damaged_offset) findings().suspects.push_back(*result.damaged_offset);
     const Offset next_base = i + 1 < segments.size() ? segments.at(i + 1).base_offset() : result.next_offset;
     // A tail can be lost without a torn batch: then the next segment doesn't follow. Not below the recovery
     // point, where all was synced: there it is compaction, or a copy of what was compacted, that left a hole.
@@ -185,6 +285,11 @@ Status LogLoader::RecoverTail() {
         next_base > std::max(result.next_offset, options_.recovery_point) && !options_.was_cleaned;
     const bool lost_tail = next_base < result.next_offset || hole;
     if (result.truncated_bytes == 0 && !lost_tail) continue;
+    if (i + 1 < segments.size() && next_base == SyncedEnd(i) && result.next_offset < next_base) {
+      // The whole segment was synced, so its end was damaged later and the following segments are valid.
+      findings().missing.push_back({Damage::Kind::kMissing, result.next_offset, next_base});
+      continue;
+    }
     cut_ = true;
     while (segments.size() > i + 1) {
       log::Warning("storage", "{}: the segment at {} doesn't follow the one before and is removed",
@@ -225,13 +330,21 @@ Status LogLoader::FindLogEnd() {
   SegmentList& segments = *log_.segments_;
   if (!segments.empty()) {
     auto end = segments.active().ReadNextOffset();
-    if (end.status().code() == StatusCode::kDataLoss) {
-      // The shutdown claimed to be clean, yet the tail is torn: recover what is whole.
+    const bool end_is_known = options_.has_checkpoints && options_.clean_shutdown;
+    if (end.status().code() == StatusCode::kDataLoss ||
+        (end_is_known && end.ok() && *end != options_.recovery_point)) {
+      // The shutdown was clean, so the tail or its index was damaged afterwards.
       DOHLE_RETURN_IF_ERROR(RecoverActive());
       end = segments.active().ReadNextOffset();
     }
     if (!end.ok()) return end.status();
     log_.log_end_offset_ = *end;
+    if (end_is_known && *end == options_.recovery_point && *end < options_.log_start_offset) {
+      log::Warning("storage",
+                   "Ignoring the checkpointed log start offset {} of {}, because the log ends at {}.",
+                   options_.log_start_offset.value(), ToString(log_.partition_), end->value());
+      options_.log_start_offset = Offset(0);
+    }
     if (*end < options_.log_start_offset) DOHLE_RETURN_IF_ERROR(DropAll());
   }
   if (!segments.empty()) return OkStatus();
@@ -247,17 +360,21 @@ Status LogLoader::FindLogEnd() {
 }
 
 Status LogLoader::RecoverActive() {
-  SegmentRecovery recovery(log_.segments_->active());
-  return recovery
-      .Recover(log_.segments_->active().base_offset(), options_.config->index_interval_bytes, nullptr)
-      .status();
+  Segment& active = log_.segments_->active();
+  SegmentRecovery recovery(active);
+  DOHLE_ASSIGN_OR_RETURN(const SegmentRecovery::Result result,
+                         recovery.Recover(active.base_offset(), SyncedEnd(log_.segments_->size() - 1),
+                                          options_.config->index_interval_bytes, nullptr));
+  CloseRecoveredFiles(active);
+  if (result.damaged_offset) findings().suspects.push_back(*result.damaged_offset);
+  return OkStatus();
 }
 
 Status LogLoader::LoadProducers(Offset end_offset, int64_t now_ms) {
   ProducerSnapshotFiles& snapshots = *log_.snapshots_;
   ProducerStates& states = *log_.producers_;
-  // As Kafka: a cleanly closed log without any snapshot had no producers.
-  if (options_.clean_shutdown && snapshots.offsets().empty()) {
+  // A clean shutdown writes a snapshot for every log with records. If it is missing, the log is replayed.
+  if (options_.clean_shutdown && snapshots.offsets().empty() && log_.size_bytes() == 0) {
     states.set_end_offset(end_offset);
     return OkStatus();
   }
@@ -268,6 +385,9 @@ Status LogLoader::LoadProducers(Offset end_offset, int64_t now_ms) {
   for (size_t i = segments.IndexOf(states.end_offset()); i < segments.size(); ++i) {
     if (segments.at(i).base_offset() >= end_offset || states.end_offset() >= end_offset) break;
     DOHLE_RETURN_IF_ERROR(Replay(segments.at(i), end_offset));
+    // Flushes do not return to old segments, so a rebuilt transaction index is synced here.
+    DOHLE_RETURN_IF_ERROR(segments.at(i).SyncWrittenFiles());
+    if (i + 1 < segments.size()) segments.at(i).CloseFiles();
   }
   states.set_end_offset(end_offset);
   return snapshots.RemoveStrays(*log_.file_system_, log_.directory_, segments);
@@ -275,28 +395,40 @@ Status LogLoader::LoadProducers(Offset end_offset, int64_t now_ms) {
 
 Status LogLoader::Replay(Segment& segment, Offset end_offset) {
   ProducerStates& states = *log_.producers_;
-  if (segment.maybe_has_transaction_index())
-    DOHLE_RETURN_IF_ERROR(TruncateTransactionIndex(segment.place(), states.end_offset()));
-  DOHLE_ASSIGN_OR_RETURN(const auto first, segment.Find(states.end_offset()));
-  if (!first.has_value()) return OkStatus();
+  DOHLE_RETURN_IF_ERROR(segment.TruncateAbortedTransactions(states.end_offset()));
+  const auto first = segment.Find(states.end_offset());
+  if (!first.ok() && !IndicatesDamage(first.status())) return first.status();
+  if (first.ok() && !first->has_value()) return OkStatus();
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, segment.file());
-  BatchScanner scanner(*file, first->position, segment.size());
+  std::optional<BatchScanner> scanner(std::in_place, *file, first.ok() ? (*first)->position : 0,
+                                      segment.size());
   while (true) {
-    DOHLE_ASSIGN_OR_RETURN(const bool more, scanner.Next());
-    if (!more || scanner.header().base_offset >= end_offset) return OkStatus();
-    const BatchHeader& header = scanner.header();
+    const StatusOr<bool> more = scanner->Next();
+    if (IndicatesDamage(more.status())) {
+      // One damaged batch must not make the whole log unavailable.
+      findings().suspects.push_back(std::max(states.end_offset(), segment.base_offset()));
+      DOHLE_ASSIGN_OR_RETURN(
+          const auto intact,
+          FindIntactBatch(*file, scanner->position() + 1, segment.size(), states.end_offset(), end_offset));
+      if (!intact) return OkStatus();
+      scanner.emplace(*file, *intact, segment.size());
+      continue;
+    }
+    if (!more.ok()) return more.status();
+    const BatchHeader& header = scanner->header();
+    if (!*more || header.base_offset >= end_offset) return OkStatus();
+    if (header.last_offset() < states.end_offset()) continue;
     std::optional<EndTransactionMarker> marker;
     if (header.control() && header.has_producer()) {
       std::string batch(static_cast<size_t>(std::min<int64_t>(header.size(), 4096)), '\0');
-      DOHLE_RETURN_IF_ERROR(file->ReadAt(scanner.position(), batch.data(), batch.size()).status());
+      DOHLE_RETURN_IF_ERROR(file->ReadAt(scanner->position(), batch.data(), batch.size()).status());
       marker = ParseEndTransactionMarker(batch);
     }
     const auto completed = states.Apply(header, marker);
     if (!completed || !completed->aborted) continue;
-    segment.set_maybe_has_transaction_index(true);
     DOHLE_RETURN_IF_ERROR(
-        AppendToTransactionIndex(segment.place(), {completed->producer_id, completed->first_offset,
-                                                   completed->last_offset, completed->last_stable_offset}));
+        segment.AddAbortedTransaction({completed->producer_id, completed->first_offset,
+                                       completed->last_offset, completed->last_stable_offset}));
   }
 }
 

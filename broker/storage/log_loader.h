@@ -22,6 +22,11 @@ class LogLoader {
   Status RemoveTemporaryFiles(std::vector<env::DirectoryEntry>& entries);
   Status FinishSwaps(std::vector<env::DirectoryEntry>& entries);
   Status OpenSegments(const std::vector<env::DirectoryEntry>& entries);
+  Status RestoreMissingSegments(const std::vector<env::DirectoryEntry>& entries);
+  Status RemoveOrphanedIndexes(const std::vector<env::DirectoryEntry>& entries);
+  Status LoadDamageCheckpoint();
+  LoadFindings& findings();
+  Offset SyncedEnd(size_t segment) const;
   Status RecoverTail();
   Status RecoverActive();
   Status FindLogEnd();
@@ -33,6 +38,7 @@ class LogLoader {
   Log& log_;
   LogOpenOptions options_;
   bool cut_ = false;  // recovery took records away
+  bool epochs_loaded_ = false;
 };
 
 }  // namespace dohle::storage

@@ -16,6 +16,46 @@ namespace {
 // costs about what sending a few KiB does.
 constexpr uint64_t kWorthTrimming = 128 * 1024;
 
+// Reads the batch at which `scanner` stands. Returns kDataLoss if its CRC is wrong.
+StatusOr<std::string> ReadBatch(const env::File& file, const BatchScanner& scanner) {
+  std::string batch(static_cast<size_t>(scanner.header().size()), '\0');
+  DOHLE_RETURN_IF_ERROR(file.ReadAt(scanner.position(), batch.data(), batch.size()).status());
+  if (BatchCrcMatches(batch)) return batch;
+  return MakeStatus(StatusCode::kDataLoss, "the batch at offset {} has a wrong CRC",
+                    scanner.header().base_offset.value());
+}
+
+// Returns the greatest timestamp of the segment's records in [from, to), or -1 if there are none.
+StatusOr<int64_t> ScanMaxTimestamp(Segment& segment, Offset from, Offset to, DeferredRecordSearch* deferred) {
+  int64_t greatest_ms = -1;
+  DOHLE_ASSIGN_OR_RETURN(const std::optional<BatchPosition> first, segment.Find(from));
+  if (!first.has_value()) return greatest_ms;
+  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, segment.FileToRead());
+  BatchScanner scanner(*file, first->position, segment.size());
+  while (true) {
+    DOHLE_ASSIGN_OR_RETURN(const bool more, scanner.Next());
+    const BatchHeader& header = scanner.header();
+    if (!more || header.base_offset >= to) return greatest_ms;
+    if (header.record_count == 0 || header.max_timestamp <= greatest_ms) continue;
+    int64_t in_range_ms = header.max_timestamp;
+    if (header.base_offset < from || header.last_offset() >= to) {
+      DOHLE_ASSIGN_OR_RETURN(const std::string batch, ReadBatch(*file, scanner));
+      const env::FileSlice location{file, scanner.position(), batch.size()};
+      DOHLE_ASSIGN_OR_RETURN(in_range_ms, deferred != nullptr ? deferred->FindMax(batch, location, from, to)
+                                                              : FindMaxTimestamp(batch, from, to));
+    }
+    greatest_ms = std::max(greatest_ms, in_range_ms);
+  }
+}
+
+std::optional<Damage> IrregularityOf(const BatchPosition& batch, Offset requested,
+                                     const LeaderEpochCache& epochs) {
+  if (batch.base_offset > requested) return Damage{Damage::Kind::kMissing, requested, batch.base_offset};
+  const LeaderEpoch epoch = epochs.EpochFor(batch.last_offset);
+  if (epoch == kNoLeaderEpoch || epoch == batch.leader_epoch) return std::nullopt;
+  return Damage{Damage::Kind::kWrongEpoch, requested, batch.last_offset + 1};
+}
+
 }  // namespace
 
 StatusOr<ReadResult> Log::Read(const ReadOptions& options) {
@@ -35,6 +75,10 @@ StatusOr<ReadResult> Log::Read(const ReadOptions& options) {
   const Segment& segment = segments_->at(std::min(i, segments_->size() - 1));
   nothing.segment_base_offset = segment.base_offset();
   nothing.position = segment.size();
+  // Any other bound may lie inside the requested batch, which is then not missing.
+  const bool bound_ends_segment = upper_bound == log_end_offset_ || segments_->HasBase(upper_bound);
+  if (options.offset < upper_bound && bound_ends_segment)
+    nothing.irregularity = Damage{Damage::Kind::kMissing, options.offset, upper_bound};
   return nothing;
 }
 
@@ -44,8 +88,7 @@ StatusOr<uint64_t> Log::UpperPosition(size_t index, Offset upper_bound, bool may
   const bool last = index + 1 == segments_->size();
   if (upper_bound >= (last ? log_end_offset_ : segments_->at(index + 1).base_offset())) return segment.size();
   if (const auto known = segments_->recent().Find(upper_bound, segment.base_offset())) return *known;
-  DOHLE_ASSIGN_OR_RETURN(const auto found, segment.Find(upper_bound, may_block));
-  const uint64_t position = found.has_value() ? found->position : segment.size();
+  DOHLE_ASSIGN_OR_RETURN(const uint64_t position, segment.EndOfBatchesBelow(upper_bound, may_block));
   segments_->recent().Add(upper_bound, segment.base_offset(), position);
   return position;
 }
@@ -63,6 +106,7 @@ StatusOr<std::optional<ReadResult>> Log::ReadSegment(size_t index, const ReadOpt
     if (!found.has_value() || found->position >= end) return std::nullopt;
     start = found->position;
     first_batch_bytes = found->size;
+    result.irregularity = IrregularityOf(*found, options.offset, *epochs_);
   }
   result.position = *start;
   const uint64_t available = end - *start;
@@ -127,8 +171,7 @@ StatusOr<std::optional<TimestampedOffset>> Log::SearchTimestamp(Segment& segment
     if (!more || scanner.header().base_offset >= upper_bound) return std::nullopt;
     const BatchHeader& header = scanner.header();
     if (header.max_timestamp < timestamp_ms || header.last_offset() < log_start_offset_) continue;
-    std::string batch(static_cast<size_t>(header.size()), '\0');
-    DOHLE_RETURN_IF_ERROR(file->ReadAt(scanner.position(), batch.data(), batch.size()).status());
+    DOHLE_ASSIGN_OR_RETURN(const std::string batch, ReadBatch(*file, scanner));
     const env::FileSlice location{file, scanner.position(), batch.size()};
     DOHLE_ASSIGN_OR_RETURN(const std::optional<TimestampOffset> found,
                            deferred != nullptr
@@ -143,7 +186,7 @@ StatusOr<std::optional<TimestampedOffset>> Log::SearchTimestamp(Segment& segment
 
 StatusOr<std::optional<TimestampedOffset>> Log::OffsetForTimestamp(int64_t timestamp_ms, Offset upper_bound,
                                                                    DeferredRecordSearch* deferred) {
-  for (size_t i = 0; i < segments_->size(); ++i) {
+  for (size_t i = segments_->IndexOf(log_start_offset_); i < segments_->size(); ++i) {
     Segment& segment = segments_->at(i);
     if (segment.base_offset() >= upper_bound) break;
     DOHLE_ASSIGN_OR_RETURN(const TimestampOffset max, segment.MaxTimestamp());
@@ -154,18 +197,52 @@ StatusOr<std::optional<TimestampedOffset>> Log::OffsetForTimestamp(int64_t times
   return std::nullopt;
 }
 
-StatusOr<std::optional<TimestampedOffset>> Log::MaxTimestamp(DeferredRecordSearch* deferred) {
-  int64_t largest = -1;
-  size_t holder = 0;
-  for (size_t i = 0; i < segments_->size(); ++i) {
-    DOHLE_ASSIGN_OR_RETURN(const TimestampOffset max, segments_->at(i).MaxTimestamp());
-    if (max.timestamp_ms > largest) {
-      largest = max.timestamp_ms;
-      holder = i;
-    }
+StatusOr<std::optional<TimestampedOffset>> Log::MaxTimestampIn(Segment& segment, Offset upper_bound,
+                                                               DeferredRecordSearch* deferred) {
+  DOHLE_ASSIGN_OR_RETURN(const TimestampOffset overall, segment.MaxTimestamp());
+  DOHLE_ASSIGN_OR_RETURN(auto found, SearchTimestamp(segment, overall.timestamp_ms, upper_bound, deferred));
+  if (found.has_value()) return found;
+  // The newest record is deleted or not yet committed. If the newest indexed record below the bound still
+  // exists, only the batches after the last index entry can be newer, and the rest need not be scanned.
+  DOHLE_ASSIGN_OR_RETURN(const TimestampOffset indexed,
+                         segment.time_index().LastBelow(segment.place(), upper_bound));
+  if (indexed.timestamp_ms >= 0) {
+    DOHLE_ASSIGN_OR_RETURN(found, SearchTimestamp(segment, indexed.timestamp_ms, upper_bound, deferred));
   }
-  if (largest < 0) return std::nullopt;
-  return SearchTimestamp(segments_->at(holder), largest, log_end_offset_, deferred);
+  Offset from = log_start_offset_;
+  if (found.has_value()) {
+    DOHLE_ASSIGN_OR_RETURN(const OffsetPosition entry,
+                           segment.offset_index().Lookup(segment.place(), upper_bound - 1));
+    from = std::max(from, entry.offset);
+  }
+  DOHLE_ASSIGN_OR_RETURN(const int64_t scanned_ms, ScanMaxTimestamp(segment, from, upper_bound, deferred));
+  if (scanned_ms <= (found.has_value() ? found->timestamp_ms : -1)) return found;
+  return SearchTimestamp(segment, scanned_ms, upper_bound, deferred);
+}
+
+StatusOr<std::optional<TimestampedOffset>> Log::MaxTimestamp(Offset upper_bound,
+                                                             DeferredRecordSearch* deferred) {
+  upper_bound = std::min(upper_bound, log_end_offset_);
+  std::optional<TimestampedOffset> best;
+  if (upper_bound <= log_start_offset_) return best;
+  // The greatest timestamp of a segment is only an upper limit, so the most promising segment comes first.
+  std::vector<std::pair<int64_t, size_t>> candidates;
+  for (size_t i = segments_->IndexOf(log_start_offset_); i <= segments_->IndexOf(upper_bound - 1); ++i) {
+    DOHLE_ASSIGN_OR_RETURN(const TimestampOffset max, segments_->at(i).MaxTimestamp());
+    if (max.timestamp_ms >= 0) candidates.emplace_back(-max.timestamp_ms, i);
+  }
+  std::sort(candidates.begin(), candidates.end());
+  const auto improves = [&best](int64_t timestamp_ms, Offset offset) {
+    return !best || timestamp_ms > best->timestamp_ms ||
+           (timestamp_ms == best->timestamp_ms && offset < best->offset);
+  };
+  for (const auto& [negated_ms, index] : candidates) {
+    Segment& segment = segments_->at(index);
+    if (!improves(-negated_ms, segment.base_offset())) break;
+    DOHLE_ASSIGN_OR_RETURN(const auto found, MaxTimestampIn(segment, upper_bound, deferred));
+    if (found.has_value() && improves(found->timestamp_ms, found->offset)) best = found;
+  }
+  return best;
 }
 
 }  // namespace dohle::storage

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <limits>
+#include <set>
 #include <tuple>
 
 #include "broker/storage/file_names.h"
@@ -181,6 +182,7 @@ void LogRegistry::RunJob(LoadJob& job, const ConfigOf& config_of, int64_t now_ms
   job.closed = job.directory->clean_shutdown() && !job.was_copied &&
                job.directory->recovery_points().contains(job.stored.partition);
   options.clean_shutdown = job.closed;
+  options.has_checkpoints = true;
   options.now_ms = now_ms;
   const auto offset_in = [&](const OffsetCheckpoint& offsets) {
     return OffsetOf(offsets, job.stored.partition).value_or(Offset(0));
@@ -222,6 +224,7 @@ env::Task<LoadReport> LogRegistry::Load(env::BlockingPool& pool, ConfigOf config
     return true;
   };
   co_await env::RunBlocking<bool>(pool, flush);
+  DetectLostRecords(jobs);
   for (LoadJob& job : jobs) {
     if (job.status.ok()) {
       TakeIn(std::move(job.loaded), belongs, report);
@@ -235,6 +238,26 @@ env::Task<LoadReport> LogRegistry::Load(env::BlockingPool& pool, ConfigOf config
     }
   }
   co_return report;
+}
+
+void LogRegistry::DetectLostRecords(const std::vector<LoadJob>& jobs) {
+  std::set<TopicPartition> complete;
+  for (const LoadJob& job : jobs) {
+    const LoadFindings* findings = job.status.ok() ? job.loaded.log->load_findings() : nullptr;
+    const bool lost = IndicatesDamage(job.status) || (findings != nullptr && findings->lost_flushed_records);
+    if (!lost) complete.insert(job.stored.partition);
+  }
+  for (const auto& directory : directories_) {
+    if (directory->offline() || !directory->clean_shutdown()) continue;
+    for (const auto& [partition, recovery_point] : directory->recovery_points()) {
+      if (recovery_point == Offset(0) || complete.contains(partition)) continue;
+      lost_records_ = true;
+      log::Error("storage",
+                 "{} in {} no longer contains all records up to offset {}. The broker reports an unclean "
+                 "shutdown, so that another replica leads until this one has caught up.",
+                 ToString(partition), directory->path(), recovery_point.value());
+    }
+  }
 }
 
 void LogRegistry::TakeIn(LoadedLog loaded, const Belongs& belongs, LoadReport& report) {
@@ -454,6 +477,7 @@ bool LogRegistry::MarkOffline(const DirectoryId& id) {
 }
 
 BrokerEpoch LogRegistry::previous_broker_epoch() const {
+  if (lost_records_) return BrokerEpoch(-1);
   BrokerEpoch epoch = directories_.front()->previous_broker_epoch();
   for (const auto& directory : directories_) {
     if (directory->previous_broker_epoch() != epoch) return BrokerEpoch(-1);

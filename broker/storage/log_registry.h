@@ -123,7 +123,9 @@ class LogRegistry {
   std::optional<DirectoryId> DirectoryOf(const TopicPartition& partition) const;
   // After a failure of the device (env::IsDeviceFailure): true the first time.
   bool MarkOffline(const DirectoryId& id);
-  // -1: unknown, or the directories disagree (one was replaced).
+  // -1: unknown, or the directories disagree (one was replaced). It is also -1 if Load() found that flushed
+  // records have disappeared. The controller then treats the shutdown as unclean and prefers other replicas
+  // as leaders (KIP-966), so that those do not truncate their logs to match this broker.
   BrokerEpoch previous_broker_epoch() const;
   Uuid unheard_incarnation() const;  // zero, too, where the directories don't agree
 
@@ -138,10 +140,12 @@ class LogRegistry {
   // Ends what the last run left of moves between directories.
   void SettleFutures(std::vector<LoadJob>& jobs, LoadReport& report);
   Status BecomeCurrent(LoadJob& job);
+  void DetectLostRecords(const std::vector<LoadJob>& jobs);
   void TakeIn(LoadedLog loaded, const Belongs& belongs, LoadReport& report);
 
   env::FileSystem& file_system_;
   env::Random& random_;
+  bool lost_records_ = false;
   std::vector<std::unique_ptr<LogDirectory>> directories_;
   std::vector<std::string> offline_paths_;
   absl::flat_hash_map<TopicPartition, DirectoryId> placement_;

@@ -290,6 +290,30 @@ TEST_F(LogTest, FindsOffsetsByTimestamp) {
   EXPECT_EQ(log_->MaxTimestamp().value(), (TimestampedOffset{10'909, Offset(999), LeaderEpoch(3)}));
 }
 
+TEST_F(LogTest, MaxTimestampCoversExactlyTheVisibleRecords) {
+  config_.segment_bytes = 600;
+  config_.index_interval_bytes = 100;
+  Open();
+  std::vector<int64_t> timestamps_ms;
+  for (int i = 0; i < 20; ++i) {
+    testing::TestBatch batch;
+    for (int j = 0; j < 3; ++j) {
+      timestamps_ms.push_back(1000 + (3 * i + j) * 37 % 53);
+      batch.records.push_back({.value = "v", .timestamp_ms = timestamps_ms.back()});
+    }
+    Append(testing::Encode(batch));
+  }
+  for (int64_t start = 0; start <= 60; ++start) {
+    ASSERT_TRUE(log_->AdvanceLogStartOffset(Offset(start)).ok());
+    EXPECT_FALSE(log_->MaxTimestamp(Offset(start)).value().has_value());
+    for (int64_t end = start + 1; end <= 60; ++end) {
+      const auto newest = std::max_element(timestamps_ms.begin() + start, timestamps_ms.begin() + end);
+      const TimestampedOffset expected{*newest, Offset(newest - timestamps_ms.begin()), LeaderEpoch(0)};
+      ASSERT_EQ(log_->MaxTimestamp(Offset(end)).value(), expected) << start << " to " << end;
+    }
+  }
+}
+
 TEST_F(LogTest, TruncatesAndGoesOn) {
   config_.segment_bytes = 4000;
   config_.index_interval_bytes = 500;

@@ -51,8 +51,7 @@ Status Log::TruncateTo(Offset offset) {
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, active.file());
   DOHLE_RETURN_IF_ERROR(file->Sync());
   DOHLE_RETURN_IF_ERROR(active.SyncIndexes());
-  if (active.maybe_has_transaction_index())
-    DOHLE_RETURN_IF_ERROR(TruncateTransactionIndex(active.place(), kept_to));
+  DOHLE_RETURN_IF_ERROR(active.TruncateAbortedTransactions(kept_to));
   log_start_offset_ = std::min(log_start_offset_, offset);
   // Batches go as a whole. Kafka's log ends at `offset` all the same, and so claims records that it hasn't:
   // as leader it would go on behind the gap, as follower it could take nothing of a leader without one.
@@ -103,7 +102,7 @@ Status Log::AdvanceLogStartOffset(Offset offset) {
 }
 
 StatusOr<int> Log::ApplyRetention(int64_t now_ms, Offset high_watermark) {
-  producers_->RemoveExpired(now_ms, config_->producer_id_expiration_ms);
+  ExpireProducers(now_ms);
   std::vector<SegmentFacts> facts;
   for (size_t i = 0; i < segments_->size(); ++i) {
     Segment& segment = segments_->at(i);

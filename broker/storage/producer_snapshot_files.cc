@@ -24,8 +24,10 @@ Status ProducerSnapshotFiles::Take(env::FileSystem& file_system, const std::stri
                                    const ProducerStates& states) {
   const Offset offset = states.end_offset();
   if (latest().value_or(Offset(0)) >= offset) return OkStatus();
-  DOHLE_RETURN_IF_ERROR(ReplaceFileUnsynced(file_system, PathOf(directory, offset),
-                                            EncodeProducerSnapshot(states.producers())));
+  DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file,
+                         ReplaceFileUnsynced(file_system, PathOf(directory, offset),
+                                             EncodeProducerSnapshot(states.producers())));
+  unsynced_.push_back(std::move(file));
   offsets_.push_back(offset);
   bytes_since_ = 0;
   return OkStatus();

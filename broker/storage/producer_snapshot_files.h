@@ -3,8 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/storage/producer_state.h"
@@ -20,7 +22,8 @@ class ProducerSnapshotFiles {
   // `offsets`: of the files that are there.
   explicit ProducerSnapshotFiles(std::vector<Offset> offsets);
 
-  // Writes the state as of its end offset; nothing if that is there already. Not synced.
+  // Writes the state as of its end offset, unless that snapshot exists. The file stays open until
+  // TakeUnsynced() hands it to a flush.
   Status Take(env::FileSystem& file_system, const std::string& directory, const ProducerStates& states);
   // Loads the latest usable one in (start, end] into `states` (cleared), which then ends there, or begins
   // empty at `start`. Files outside and corrupt ones are deleted.
@@ -31,6 +34,8 @@ class ProducerSnapshotFiles {
                       const SegmentList& segments);
   Status RemoveBelow(env::FileSystem& file_system, const std::string& directory, Offset offset);
   Status RemoveAll(env::FileSystem& file_system, const std::string& directory);
+  size_t unsynced_count() const { return unsynced_.size(); }
+  std::vector<std::shared_ptr<env::File>> TakeUnsynced() { return std::exchange(unsynced_, {}); }
   void Forget(Offset offset) { std::erase(offsets_, offset); }
 
   std::optional<Offset> latest() const {
@@ -46,6 +51,7 @@ class ProducerSnapshotFiles {
 
   std::vector<Offset> offsets_;  // ascending
   uint64_t bytes_since_ = 0;     // appended since the last was taken
+  std::vector<std::shared_ptr<env::File>> unsynced_;
 };
 
 }  // namespace dohle::storage

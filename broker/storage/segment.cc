@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/storage/batch_scanner.h"
+#include "broker/storage/damage.h"
 #include "broker/storage/segment_recovery.h"
 #include "lib/base/log.h"
 
@@ -84,6 +85,7 @@ Status Segment::Append(std::string_view bytes, std::span<const BatchHeader> head
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, this->file());
   // Whole batches of an append that failed would be found by a recovery behind a shorter one that didn't.
   if (remains_) DOHLE_RETURN_IF_ERROR(CutRemains());
+  file_.MarkWritten();
   Status done = file->WriteAt(size_, bytes);
   if (done.ok()) done = IndexAppended(headers, index_interval_bytes);
   if (done.ok()) {
@@ -153,17 +155,70 @@ Status Segment::SyncIndexes() {
   for (IndexFile* index : {&offset_index_.file(), &time_index_.file()}) {
     DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, index->Open(place_));
     DOHLE_RETURN_IF_ERROR(file->Sync());
+    index->TakeUnsynced();
     index->CloseFile();
   }
   return OkStatus();
+}
+
+Status Segment::Sync() {
+  DOHLE_RETURN_IF_ERROR(file().status());
+  file_.MarkWritten();
+  DOHLE_RETURN_IF_ERROR(SyncIndexes());
+  return SyncWrittenFiles();
+}
+
+Status Segment::SyncWrittenFiles() {
+  std::vector<std::shared_ptr<env::File>> files;
+  TakeUnsyncedFiles(files);
+  for (const std::shared_ptr<env::File>& written : files) DOHLE_RETURN_IF_ERROR(written->Sync());
+  return OkStatus();
+}
+
+bool Segment::has_unsynced_files() const {
+  return file_.unsynced() || offset_index_.file().unsynced() || time_index_.file().unsynced() ||
+         transaction_index_ != nullptr;
+}
+
+void Segment::TakeUnsyncedFiles(std::vector<std::shared_ptr<env::File>>& files) {
+  for (const std::shared_ptr<env::File>& written :
+       {file_.TakeUnsynced(), offset_index_.file().TakeUnsynced(), time_index_.file().TakeUnsynced(),
+        std::exchange(transaction_index_, nullptr)}) {
+    if (written != nullptr && std::ranges::find(files, written) == files.end()) files.push_back(written);
+  }
+  offset_index_.file().CloseFile();
+  time_index_.file().CloseFile();
+}
+
+void Segment::Reload(uint64_t size) {
+  file_ = SegmentFile();
+  offset_index_ = OffsetIndex();
+  time_index_ = TimeIndex();
+  max_timestamp_.reset();
+  first_timestamp_ms_.reset();
+  size_ = size;
+}
+
+Status Segment::AddAbortedTransaction(const AbortedTransactionEntry& entry) {
+  maybe_transaction_index_ = true;
+  return AppendToTransactionIndex(place_, entry, transaction_index_);
+}
+
+Status Segment::TruncateAbortedTransactions(Offset offset) {
+  if (!maybe_transaction_index_) return OkStatus();
+  // The truncation may remove the file, so the descriptor must not be used afterwards.
+  if (const auto written = std::exchange(transaction_index_, nullptr)) DOHLE_RETURN_IF_ERROR(written->Sync());
+  return TruncateTransactionIndex(place_, offset);
 }
 
 Status Segment::LoadFirstTimestamp() {
   if (first_timestamp_ms_.has_value() || size_ == 0) return OkStatus();
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, FileToRead());
   BatchScanner scanner(*file, 0, size_);
-  DOHLE_ASSIGN_OR_RETURN(const bool found, scanner.Next());
-  if (found) first_timestamp_ms_ = scanner.header().max_timestamp;
+  const StatusOr<bool> found = scanner.Next();
+  // A damaged first batch must not stop appends. The segment is then rolled by its age.
+  if (!found.ok() && !IndicatesDamage(found.status())) return found.status();
+  first_timestamp_ms_ = found.ok() && *found ? scanner.header().max_timestamp : -1;
   return OkStatus();
 }
 
@@ -219,7 +274,7 @@ StatusOr<std::optional<BatchPosition>> Segment::Find(Offset offset, bool may_blo
       }
       if (header.last_offset() >= offset)
         return BatchPosition{scanner.position(), static_cast<uint64_t>(header.size()), header.base_offset,
-                             header.last_offset()};
+                             header.last_offset(), header.leader_epoch};
     }
     if (attempt == 1) break;
     if (!may_block)
@@ -230,6 +285,16 @@ StatusOr<std::optional<BatchPosition>> Segment::Find(Offset offset, bool may_blo
     DOHLE_ASSIGN_OR_RETURN(start, offset_index_.Lookup(place, offset));
   }
   return MakeStatus(StatusCode::kDataLoss, "{} has no batch where its index says", place_.Path(kLogSuffix));
+}
+
+StatusOr<uint64_t> Segment::EndOfBatchesBelow(Offset offset, bool may_block) {
+  if (offset <= place_.base_offset) return 0;
+  const auto found = Find(offset, may_block);
+  if (found.ok()) return found->has_value() ? (*found)->position : size_;
+  if (!IndicatesDamage(found.status())) return found.status();
+  DOHLE_ASSIGN_OR_RETURN(const std::optional<BatchPosition> previous, Find(offset - 1, may_block));
+  if (!previous.has_value() || previous->last_offset >= offset) return found.status();
+  return previous->position + previous->size;
 }
 
 StatusOr<Offset> Segment::ReadNextOffset() {
@@ -246,9 +311,21 @@ StatusOr<Offset> Segment::ReadNextOffset() {
   }
 }
 
+// Retention deletes a segment according to this entry, so a value that is too low would lose records.
+StatusOr<bool> Segment::LastTimeEntryIsPlausible() {
+  const uint64_t count = time_index_.file().count();
+  if (count == 0) return size_ == 0;
+  DOHLE_ASSIGN_OR_RETURN(const TimestampOffset last, time_index_.Last(place_));
+  if (count == 1) return last.timestamp_ms >= 0;
+  DOHLE_ASSIGN_OR_RETURN(const TimestampOffset previous, time_index_.Entry(place_, count - 2));
+  return last.timestamp_ms > previous.timestamp_ms;
+}
+
 StatusOr<TimestampOffset> Segment::MaxTimestamp() {
   if (!max_timestamp_.has_value()) {
     DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
+    DOHLE_ASSIGN_OR_RETURN(const bool plausible, LastTimeEntryIsPlausible());
+    if (!plausible) DOHLE_RETURN_IF_ERROR(RebuildIndexes());
     DOHLE_ASSIGN_OR_RETURN(max_timestamp_, time_index_.Last(place_));
   }
   return *max_timestamp_;
@@ -277,7 +354,13 @@ Status Segment::Seal() {
 }
 
 StatusOr<Offset> Segment::TruncateTo(Offset offset) {
-  DOHLE_ASSIGN_OR_RETURN(const std::optional<BatchPosition> first, Find(offset));
+  StatusOr<std::optional<BatchPosition>> found = Find(offset);
+  if (IndicatesDamage(found.status())) {
+    // The damaged batch may be the first one that is cut off.
+    DOHLE_ASSIGN_OR_RETURN(const uint64_t end, EndOfBatchesBelow(offset, /*may_block=*/true));
+    found = std::optional(BatchPosition{end, 0, offset, offset, kNoLeaderEpoch});
+  }
+  DOHLE_ASSIGN_OR_RETURN(const std::optional<BatchPosition> first, std::move(found));
   DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
   if (first.has_value()) {
     DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, this->file());

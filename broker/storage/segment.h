@@ -1,7 +1,7 @@
 // One segment: `.log` with its offset and time index. A piece of a Log and owned by it; no lock.
 //
 // Idle it costs a few hundred bytes and no file descriptor: files are opened when they are used, and closed
-// by CloseFiles.
+// by CloseFiles. A file that was written stays open until it is synced or handed to a flush.
 #pragma once
 
 #include <cstdint>
@@ -9,11 +9,13 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "broker/storage/batch_header.h"
 #include "broker/storage/offset_index.h"
 #include "broker/storage/segment_place.h"
 #include "broker/storage/time_index.h"
+#include "broker/storage/transaction_index.h"
 #include "lib/base/status.h"
 #include "lib/env/file_system.h"
 
@@ -24,6 +26,7 @@ struct BatchPosition {
   uint64_t size = 0;
   Offset base_offset;
   Offset last_offset;
+  LeaderEpoch leader_epoch;
 };
 
 class Segment {
@@ -61,6 +64,9 @@ class Segment {
 
   // The batch that holds `offset`, or the first one after it. Nothing if all lie below.
   StatusOr<std::optional<BatchPosition>> Find(Offset offset, bool may_block = true);
+  // Returns the position at which the batches below `offset` end. Unlike Find(), it also works if the batch
+  // at `offset` is damaged.
+  StatusOr<uint64_t> EndOfBatchesBelow(Offset offset, bool may_block);
   // The last beginning of a batch at or below `position` that the index knows; 0 if none.
   StatusOr<uint64_t> LastBeginning(uint64_t position, bool may_block);
   // One past the last batch; the base offset if there is none.
@@ -76,6 +82,17 @@ class Segment {
   Status Seal();
   // After the log was cut: what the indexes said of the part that is gone must not come back.
   Status SyncIndexes();
+  // Syncs the log file and all other files of the segment that were written. Blocks.
+  Status Sync();
+  // Syncs only the files that were written since their last sync. Blocks.
+  Status SyncWrittenFiles();
+  bool has_unsynced_files() const;
+  // Adds the descriptors with unsynced writes to `files`, unless they are already there. The caller becomes
+  // responsible for syncing them.
+  void TakeUnsyncedFiles(std::vector<std::shared_ptr<env::File>>& files);
+  // Forgets everything that was read from the files, because they were replaced. The log file now has `size`
+  // bytes.
+  void Reload(uint64_t size);
   // Writes pending index entries.
   Status WriteIndexes();
   // Removes the batch that holds `offset` and all after it; where they began, or `offset` if that is less.
@@ -84,6 +101,9 @@ class Segment {
   // Out of the batch headers, when an entry turned out not to fit.
   Status RebuildIndexes();
 
+  Status AddAbortedTransaction(const AbortedTransactionEntry& entry);
+  // Keeps the aborted transactions whose markers lie below `offset`.
+  Status TruncateAbortedTransactions(Offset offset);
   bool maybe_has_transaction_index() const { return maybe_transaction_index_; }
   void set_maybe_has_transaction_index(bool maybe) { maybe_transaction_index_ = maybe; }
 
@@ -103,12 +123,14 @@ class Segment {
   Status IndexAppended(std::span<const BatchHeader> headers, int32_t index_interval_bytes);
   Status CutRemains();
   Status LoadFirstTimestamp();
+  StatusOr<bool> LastTimeEntryIsPlausible();
 
   SegmentPlace place_;
   bool has_files_ = true;
   SegmentFile file_;
   OffsetIndex offset_index_;
   TimeIndex time_index_;
+  std::shared_ptr<env::File> transaction_index_;  // Null unless it has unsynced writes.
   uint64_t size_ = 0;
   std::optional<TimestampOffset> max_timestamp_;  // unset: not looked up yet
   std::optional<int64_t> first_timestamp_ms_;     // of the first batch, unset: not looked up, or empty

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "broker/storage/file_names.h"
 #include "lib/base/ids.h"
@@ -34,11 +35,23 @@ class SegmentFile {
   // `place` and `suffix` are the same each time, but for a directory that was renamed.
   StatusOr<std::shared_ptr<env::File>> ToWrite(const SegmentPlace& place, std::string_view suffix);
   StatusOr<std::shared_ptr<env::File>> ToRead(const SegmentPlace& place, std::string_view suffix);
-  void Close() { file_.reset(); }
+
+  // Closes the file unless it has unsynced writes. The kernel may forget a write-back error of a file that
+  // no process has open, and a later sync would then succeed although the data is lost.
+  void Close() {
+    if (!unsynced_) file_.reset();
+  }
+  // Records that the caller writes to the file that ToWrite() returned.
+  void MarkWritten() { unsynced_ = true; }
+  bool unsynced() const { return unsynced_; }
+  // Returns the descriptor if it has unsynced writes, and null otherwise. The caller becomes responsible for
+  // syncing it.
+  std::shared_ptr<env::File> TakeUnsynced() { return std::exchange(unsynced_, false) ? file_ : nullptr; }
 
  private:
   std::shared_ptr<env::File> file_;
   bool read_only_ = false;
+  bool unsynced_ = false;
 };
 
 }  // namespace dohle::storage

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "broker/storage/batch_checks.h"
 #include "broker/storage/batch_scanner.h"
 #include "broker/storage/big_endian.h"
 #include "broker/storage/whole_batch_reader.h"
@@ -106,7 +107,60 @@ StatusOr<OffsetPosition> SegmentRecovery::TrustedStart(Offset trusted) {
   return start;
 }
 
-StatusOr<SegmentRecovery::Result> SegmentRecovery::Recover(Offset trusted, int32_t index_interval_bytes,
+// The CRC does not cover the base offset, but the neighbours of a batch determine it: if the batch exactly
+// fills the offsets between them, it must start where the previous one ends.
+Status SegmentRecovery::RestoreBaseOffset(env::File& file, uint64_t position, Offset expected, Offset synced,
+                                          BatchHeader& header) {
+  const Offset restored_end = expected + header.last_offset_delta + 1;
+  if (restored_end > synced) return OkStatus();
+  const uint64_t end = position + static_cast<uint64_t>(header.size());
+  DOHLE_ASSIGN_OR_RETURN(const auto following, ReadBatchHeader(file, end, segment_.size_));
+  if (restored_end != (following ? following->base_offset : synced)) return OkStatus();
+  log::Warning("storage",
+               "The batch at position {} of {} has the damaged base offset {}. Restoring offset {}.",
+               position, segment_.place_.Path(kLogSuffix), header.base_offset.value(), expected.value());
+  char bytes[sizeof(int64_t)];
+  StoreBig<int64_t>(bytes, expected.value());
+  DOHLE_RETURN_IF_ERROR(file.WriteAt(position, std::string_view(bytes, sizeof(bytes))));
+  header.base_offset = expected;
+  return file.Sync();
+}
+
+// Advances `position` and `next_offset` past the invalid bytes at `position`. Returns false if that is not
+// possible without skipping offsets that a crash may have torn.
+StatusOr<bool> SegmentRecovery::SkipDamage(env::File& file, Offset synced, uint64_t& position,
+                                           Offset& next_offset) {
+  if (next_offset >= synced) return false;
+  const uint64_t size = segment_.size_;
+  DOHLE_ASSIGN_OR_RETURN(const auto intact,
+                         FindIntactBatch(file, position + 1, size, next_offset + 1, synced));
+  DOHLE_ASSIGN_OR_RETURN(const auto header, ReadBatchHeader(file, intact.value_or(position), size));
+  if (!header) return false;
+  if (intact) {
+    position = *intact;
+    next_offset = header->base_offset;
+    return true;
+  }
+  // The last synced batch is kept if its header is consistent, so that its offsets are not assigned again.
+  if (header->base_offset != next_offset || header->next_offset() != synced) return false;
+  position += static_cast<uint64_t>(header->size());
+  next_offset = synced;
+  return true;
+}
+
+Status SegmentRecovery::CutTail(uint64_t position) {
+  log::Warning("storage", "{}: the batch at position {} is not whole, cutting {} bytes off",
+               segment_.place_.Path(kLogSuffix), position, segment_.size_ - position);
+  DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, segment_.file());
+  DOHLE_RETURN_IF_ERROR(file->Truncate(position));
+  // Otherwise, a power failure could bring the tail back behind the next appends.
+  DOHLE_RETURN_IF_ERROR(file->Sync());
+  segment_.size_ = position;
+  return OkStatus();
+}
+
+StatusOr<SegmentRecovery::Result> SegmentRecovery::Recover(Offset trusted, Offset synced,
+                                                           int32_t index_interval_bytes,
                                                            const OnBatch& on_batch) {
   DOHLE_RETURN_IF_ERROR(LoadOrCreateIndexes());
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, segment_.file());
@@ -121,28 +175,32 @@ StatusOr<SegmentRecovery::Result> SegmentRecovery::Recover(Offset trusted, int32
   Result result;
   result.next_offset = segment_.place_.base_offset;
   uint64_t valid = start.position;
-  WholeBatchReader reader(*file, start.position, segment_.size_);
-  while (true) {
-    DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
-    if (batch.empty()) break;
-    const BatchHeader header = DecodeBatchHeader(batch.data());
-    const bool follows = header.base_offset >= result.next_offset && segment_.CanHold(header.last_offset());
-    if (!follows || !BatchCrcMatches(batch)) break;
+  std::optional<WholeBatchReader> reader(std::in_place, *file, valid, segment_.size_);
+  while (valid < segment_.size_) {
+    DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader->Next());
+    const bool whole = !batch.empty() && BatchCrcMatches(batch);
+    BatchHeader header = whole ? DecodeBatchHeader(batch.data()) : BatchHeader();
+    const bool offset_is_known = valid == 0 || valid > start.position;
+    if (whole && offset_is_known && header.base_offset != result.next_offset)
+      DOHLE_RETURN_IF_ERROR(RestoreBaseOffset(*file, valid, result.next_offset, synced, header));
+    if (!whole || header.base_offset < result.next_offset || !segment_.CanHold(header.last_offset())) {
+      const Offset damaged = result.next_offset;
+      DOHLE_ASSIGN_OR_RETURN(const bool skipped, SkipDamage(*file, synced, valid, result.next_offset));
+      if (!skipped) break;
+      result.damaged_offset = result.damaged_offset.value_or(damaged);
+      reader.emplace(*file, valid, segment_.size_);
+      // Readers can reach the next batch only through an index entry.
+      segment_.bytes_since_index_entry_ = static_cast<uint64_t>(index_interval_bytes) + 1;
+      continue;
+    }
     DOHLE_RETURN_IF_ERROR(segment_.IndexBatches({&header, 1}, valid, index_interval_bytes));
     if (on_batch) on_batch(header);
-    valid = reader.position();
+    valid = reader->position();
     result.next_offset = header.next_offset();
   }
   result.scanned_bytes = valid - start.position;
   result.truncated_bytes = segment_.size_ - valid;
-  if (result.truncated_bytes > 0) {
-    log::Warning("storage", "{}: the batch at position {} is not whole, cutting {} bytes off",
-                 segment_.place_.Path(kLogSuffix), valid, result.truncated_bytes);
-    DOHLE_RETURN_IF_ERROR(file->Truncate(valid));
-    // Else a loss of power could bring it back behind what is appended next.
-    DOHLE_RETURN_IF_ERROR(file->Sync());
-    segment_.size_ = valid;
-  }
+  if (result.truncated_bytes > 0) DOHLE_RETURN_IF_ERROR(CutTail(valid));
   DOHLE_RETURN_IF_ERROR(segment_.Seal());
   if (result.truncated_bytes > 0) DOHLE_RETURN_IF_ERROR(segment_.SyncIndexes());
   return result;
@@ -165,7 +223,9 @@ Status SegmentRecovery::RebuildIndexes() {
     DOHLE_RETURN_IF_ERROR(
         segment_.IndexBatches({&scanner.header(), 1}, scanner.position(), kDefaultIndexIntervalBytes));
   }
-  return segment_.Seal();
+  DOHLE_RETURN_IF_ERROR(segment_.Seal());
+  // A flush covers only the newest segments, so it would never sync these files.
+  return segment_.SyncIndexes();
 }
 
 Status SegmentRecovery::ReadTailState() {

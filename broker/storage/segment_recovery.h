@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "broker/storage/batch_header.h"
@@ -20,12 +21,17 @@ class SegmentRecovery {
     Offset next_offset;
     uint64_t truncated_bytes = 0;
     uint64_t scanned_bytes = 0;
+    std::optional<Offset> damaged_offset;  // The first damage that was skipped and not cut off.
   };
   using OnBatch = std::function<void(const BatchHeader&)>;
 
   // Checks every batch from the last index entry below `trusted` on (what lies below was synced), cuts the
   // log where the first one isn't whole, and completes the indexes. `on_batch` sees each whole batch checked.
-  StatusOr<Result> Recover(Offset trusted, int32_t index_interval_bytes, const OnBatch& on_batch);
+  //
+  // The records of this segment below `synced` are known to have reached the disk. An invalid batch among
+  // them is damage and not the result of a crash, so the intact batches behind it are kept.
+  StatusOr<Result> Recover(Offset trusted, Offset synced, int32_t index_interval_bytes,
+                           const OnBatch& on_batch);
 
   // Writes both indexes anew out of the headers; the log stays as it is.
   Status RebuildIndexes();
@@ -35,6 +41,10 @@ class SegmentRecovery {
 
  private:
   Status LoadOrCreateIndexes();
+  Status CutTail(uint64_t position);
+  Status RestoreBaseOffset(env::File& file, uint64_t position, Offset expected, Offset synced,
+                           BatchHeader& header);
+  StatusOr<bool> SkipDamage(env::File& file, Offset synced, uint64_t& position, Offset& next_offset);
   StatusOr<OffsetPosition> TrustedStart(Offset trusted);
   StatusOr<bool> EntryFits(const OffsetPosition& entry);
   StatusOr<uint64_t> AscendingEntries(Offset trusted);

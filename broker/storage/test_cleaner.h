@@ -98,10 +98,14 @@ class LogCleanerFixture : public ::testing::Test {
     auto round = LogCleaner::Plan(*log_, *judged, limits, kHashKey, now_ms_);
     if (!round.ok()) return round.status();
     const std::atomic<bool> stop = false;
-    DOHLE_RETURN_IF_ERROR((*round)->BuildOffsetMap(stop));
+    // Small steps make every test exercise the continuation of a throttled cleaner.
+    constexpr uint64_t kStepBytes = 700;
+    do {
+      DOHLE_RETURN_IF_ERROR((*round)->BuildOffsetMap(stop, kStepBytes));
+    } while (!(*round)->step_complete());
     while (!(*round)->done()) {
-      DOHLE_RETURN_IF_ERROR((*round)->CleanGroup(stop));
-      DOHLE_RETURN_IF_ERROR((*round)->Install(*log_));
+      DOHLE_RETURN_IF_ERROR((*round)->CleanGroup(stop, kStepBytes));
+      if ((*round)->step_complete()) DOHLE_RETURN_IF_ERROR((*round)->Install(*log_));
     }
     cleaned_to_ = (*round)->cleaned_to();
     return OkStatus();

@@ -31,6 +31,12 @@ StatusOr<TimestampOffset> TimeIndex::Last(const SegmentPlace& place) {
   return Entry(place, file_.count() - 1);
 }
 
+StatusOr<TimestampOffset> TimeIndex::LastBelow(const SegmentPlace& place, Offset offset) {
+  const auto below = [&](std::string_view entry) { return DecodeTime(place, entry.data()).offset < offset; };
+  DOHLE_ASSIGN_OR_RETURN(const IndexFile::Prefix prefix, file_.FindPrefix(place, below));
+  return prefix.count == 0 ? TimestampOffset{-1, place.base_offset} : DecodeTime(place, prefix.last.data());
+}
+
 Status TimeIndex::MaybeAppend(const SegmentPlace& place, TimestampOffset entry) {
   DOHLE_ASSIGN_OR_RETURN(const TimestampOffset last, Last(place));
   if (entry.timestamp_ms <= last.timestamp_ms) return OkStatus();

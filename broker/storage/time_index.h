@@ -30,6 +30,8 @@ class TimeIndex {
   // The last entry whose timestamp is at or below; {-1, base offset} if there is none.
   StatusOr<TimestampOffset> Lookup(const SegmentPlace& place, int64_t timestamp_ms);
   StatusOr<TimestampOffset> Last(const SegmentPlace& place);
+  // Returns the last entry whose offset is below `offset`, or {-1, base offset} if there is none.
+  StatusOr<TimestampOffset> LastBelow(const SegmentPlace& place, Offset offset);
   // Only if it is younger than the last entry.
   Status MaybeAppend(const SegmentPlace& place, TimestampOffset entry);
   // Keeps the entries whose offset is below `offset`.

@@ -34,10 +34,12 @@ StatusOr<std::vector<AbortedTransactionEntry>> ReadTransactionIndex(const Segmen
   return entries;
 }
 
-Status AppendToTransactionIndex(const SegmentPlace& place, const AbortedTransactionEntry& entry) {
-  DOHLE_ASSIGN_OR_RETURN(
-      std::unique_ptr<env::File> file,
-      place.file_system->Open(place.Path(kTransactionIndexSuffix), env::OpenMode::kCreate));
+Status AppendToTransactionIndex(const SegmentPlace& place, const AbortedTransactionEntry& entry,
+                                std::shared_ptr<env::File>& file) {
+  if (file == nullptr) {
+    DOHLE_ASSIGN_OR_RETURN(
+        file, place.file_system->Open(place.Path(kTransactionIndexSuffix), env::OpenMode::kCreate));
+  }
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   // A cut last entry (from a full disk) is written over.
   return file->WriteAt(size - size % kAbortedTransactionBytes, EncodeAbortedTransaction(entry));
@@ -57,7 +59,9 @@ Status TruncateTransactionIndex(const SegmentPlace& place, Offset offset) {
     keep += kAbortedTransactionBytes;
   }
   if (keep == 0) return place.file_system->Remove(path);
-  return keep == size ? OkStatus() : (*file)->Truncate(keep);
+  if (keep == size) return OkStatus();
+  DOHLE_RETURN_IF_ERROR((*file)->Truncate(keep));
+  return (*file)->Sync();
 }
 
 }  // namespace dohle::storage

@@ -27,7 +27,9 @@ std::string EncodeAbortedTransaction(const AbortedTransactionEntry& entry);
 
 // Empty if there is no file. kDataLoss for an unknown version or a cut entry.
 StatusOr<std::vector<AbortedTransactionEntry>> ReadTransactionIndex(const SegmentPlace& place);
-Status AppendToTransactionIndex(const SegmentPlace& place, const AbortedTransactionEntry& entry);
+// Appends `entry` through `file`, which is opened first if it is null. The caller must sync `file`.
+Status AppendToTransactionIndex(const SegmentPlace& place, const AbortedTransactionEntry& entry,
+                                std::shared_ptr<env::File>& file);
 // Keeps the entries whose marker lies below `offset`; the file goes if none is left.
 Status TruncateTransactionIndex(const SegmentPlace& place, Offset offset);
 

@@ -23,6 +23,10 @@ class WholeBatchReader {
 
   uint64_t position() const { return position_; }
 
+  // Makes the reader believe a large length only if another batch or the limit follows it. Otherwise, one
+  // flipped bit in a length could make the reader allocate a gigabyte.
+  void ConfirmLargeLengths() { confirm_large_lengths_ = true; }
+
   // Empty: the end, or what follows is no whole batch.
   StatusOr<std::string_view> Next() {
     DOHLE_ASSIGN_OR_RETURN(const bool header_there, Have(kBatchHeaderBytes));
@@ -31,6 +35,11 @@ class WholeBatchReader {
     if (!header.plausible() || static_cast<uint64_t>(header.size()) > kMaxBatchBytes)
       return std::string_view();
     const auto size = static_cast<size_t>(header.size());
+    if (confirm_large_lengths_ && size > kLargeBatchBytes && position_ + size < limit_) {
+      char following[kBatchHeaderBytes] = {};
+      DOHLE_RETURN_IF_ERROR(file_.ReadAt(position_ + size, following, sizeof(following)).status());
+      if (!DecodeBatchHeader(following).plausible()) return std::string_view();
+    }
     DOHLE_ASSIGN_OR_RETURN(const bool there, Have(size));
     if (!there) return std::string_view();
     const std::string_view batch(buffer_.get() + used_, size);
@@ -42,6 +51,7 @@ class WholeBatchReader {
  private:
   // No produce request can be larger (socket.request.max.bytes), so no stored batch is.
   static constexpr uint64_t kMaxBatchBytes = uint64_t{1} << 30;
+  static constexpr size_t kLargeBatchBytes = 8 << 20;
   StatusOr<bool> Have(size_t size) {
     if (filled_ - used_ >= size) return true;
     if (limit_ - position_ < size) return false;
@@ -72,6 +82,7 @@ class WholeBatchReader {
   size_t capacity_ = 0;
   size_t used_ = 0;
   size_t filled_ = 0;
+  bool confirm_large_lengths_ = false;
 };
 
 }  // namespace dohle::storage

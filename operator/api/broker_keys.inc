@@ -56,6 +56,7 @@
 "dohle.io.threads",
 "dohle.log.format",
 "dohle.log.level",
+"dohle.log.scrub.bytes.per.second",
 "dohle.release.version",
 "dohle.restart.permit.until.ms",
 "early.start.listeners",

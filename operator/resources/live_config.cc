@@ -13,6 +13,7 @@ constexpr std::array<std::string_view, 61> kKeys = {
     "compression.lz4.level",
     "compression.type",
     "compression.zstd.level",
+    "dohle.log.scrub.bytes.per.second",
     "follower.fetch.last.tiered.offset.enable",
     "group.consumer.assignment.interval.ms",
     "group.coordinator.cached.buffer.max.bytes",

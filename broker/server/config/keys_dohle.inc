@@ -7,6 +7,8 @@
  "The least important level that is logged."},
 {"dohle.log.format", kString, "text", kLow, kReadOnly, OneOf("text,json"), kHonoured, kPublic,
  "The form of log lines."},
+{"dohle.log.scrub.bytes.per.second", kLong, "4194304", kLow, kClusterWide, AtLeast("0"), kHonoured, kPublic,
+ "The rate at which the broker reads its logs in the background to find damage. 0 turns the scrubber off."},
 {"dohle.cluster.id", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "The id with which log directories that aren't formatted are formatted at start; none are if it is empty and "
  "the quorum has other nodes."},

@@ -228,6 +228,7 @@ replica::FetchOptions OptionsFor(const RequestContext& context, const Item& item
   options.current_leader_epoch = item.request.current_leader_epoch;
   options.last_fetched_epoch = item.request.last_fetched_epoch;
   options.only_from_leader = reader.only_from_leader;
+  options.inspects = ReplicaIdOf(request, context.api_version) == kafka::kDebuggingReplicaId;
   if (reader.follows()) {
     replica::FetchingFollower& follower = options.follower.emplace();
     follower.fetch.follower = reader.follower;

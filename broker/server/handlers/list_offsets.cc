@@ -78,7 +78,7 @@ Status Look(storage::Log& log, int64_t timestamp, Bounds bounds, storage::Deferr
     default:
       break;
   }
-  auto found = timestamp == kMaxTimestamp ? log.MaxTimestamp(deferred)
+  auto found = timestamp == kMaxTimestamp ? log.MaxTimestamp(bounds.upper, deferred)
                                           : log.OffsetForTimestamp(timestamp, bounds.upper, deferred);
   if (!found.ok()) return found.status();
   if (found->has_value() && (*found)->offset < bounds.upper) {

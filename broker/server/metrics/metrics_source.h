@@ -117,6 +117,11 @@ struct ServerSample {
   int64_t dead_fetchers = 0;
   int64_t max_fetch_lag = 0;
   int64_t storage_errors = 0;  // requests that the storage refused since the start
+  int64_t damaged_replicas = 0;
+  int64_t damage_found = 0;
+  int64_t repairs = 0;
+  int64_t scrubbed_bytes = 0;
+  int64_t scrub_passes = 0;
   std::vector<std::pair<std::string, bool>> log_directories;  // path, failed?
 };
 

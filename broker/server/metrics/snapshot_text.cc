@@ -200,6 +200,11 @@ void WriteFetchers(const ServerSample& s, Exposition& out) {
 }
 
 void WriteServer(const ServerSample& s, Exposition& out) {
+  One(out, "dohle_log_damage_found_total", s.damage_found);
+  One(out, "dohle_log_damaged_replicas", s.damaged_replicas);
+  One(out, "dohle_log_repairs_total", s.repairs);
+  One(out, "dohle_log_scrub_passes_total", s.scrub_passes);
+  One(out, "dohle_log_scrubbed_bytes_total", s.scrubbed_bytes);
   One(out, "dohle_memory_admitted_bytes", s.memory_used_bytes);
   BeginFamily(out, "dohle_memory_pool_limit_bytes");
   for (const MemoryPoolSample& pool : s.memory_pools) out.Sample({{"pool", pool.pool}}, pool.limit_bytes);

@@ -1,0 +1,147 @@
+// Collects everything that is known or suspected about damage in one replica, and decides what follows.
+//
+// Every reader of the log reports here: fetches, ListOffsets, the group coordinator, the cleaner, recovery
+// and the scrubber. ReplicaRepairer takes the resulting checks and repairs from here and reports their
+// results.
+//
+// The class is a pure state machine that belongs to the lane of its partition. Times are monotonic
+// milliseconds.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "broker/storage/damage.h"
+#include "lib/base/ids.h"
+
+namespace dohle::replica {
+
+// A part of a log that should be verified. The default value stands for the whole log.
+struct Suspicion {
+  Offset from{0};
+  uint64_t max_bytes = UINT64_MAX;
+  bool read_failed = false;  // False if a client has only repeated a fetch.
+
+  friend bool operator==(const Suspicion&, const Suspicion&) = default;
+};
+
+// Describes the response to a fetch at a certain offset.
+struct ReadDecision {
+  enum class Action : uint8_t {
+    kServe,    // Return the records below `upper_bound`.
+    kRetry,    // Return a retriable error, because a repair is expected soon.
+    kCorrupt,  // Return CORRUPT_MESSAGE.
+  };
+  Action action = Action::kServe;
+  Offset upper_bound{INT64_MAX};
+};
+
+class DamageTracker {
+ public:
+  // Readers of a damaged range are asked to retry for this long after the first attempt to repair it.
+  static constexpr int64_t kMaxWithholdingMs = 30'000;
+  // A range is abandoned after this many failed attempts. Waiting for another replica does not count.
+  static constexpr int kMaxFailures = 5;
+  // An offset that is damaged again after this many repairs is abandoned, because the disk is unreliable.
+  static constexpr int kMaxRepairsOfOneOffset = 3;
+  static constexpr size_t kMaxEntries = 32;
+
+  enum class Failure : uint8_t {
+    kPostponed,   // Another replica did not respond, or the log has changed in the meantime.
+    kFailed,      // No other replica has an intact copy, or the local disk has refused the copy.
+    kImpossible,  // The partition has no other replica.
+  };
+
+  // Takes over what the log's loader has noticed.
+  void Load(const storage::LoadFindings& findings);
+
+  // Requests a verification.
+  void Suspect(Suspicion suspicion);
+
+  // Records that a fetch at `offset` has returned `bytes`. The broker does not see the bytes that it sends,
+  // but a client that receives a corrupt batch asks for it again and again, which raises a suspicion.
+  // `now_ms` is called only for repeated fetches. Returns true if a suspicion was raised.
+  template <typename Clock>
+  bool RecordFetch(Offset offset, uint64_t bytes, const Clock& now_ms) {
+    for (RecentFetch& recent : recent_fetches_) {
+      if (recent.offset == offset) return RecordRepeatedFetch(recent, bytes, now_ms());
+    }
+    recent_fetches_[next_recent_fetch_++ % recent_fetches_.size()] = {offset, kNever};
+    return false;
+  }
+
+  // Records damage that has been seen. Returns false if it was already known or if the list is full.
+  bool Add(const storage::Damage& damage);
+
+  // Forgets the damage outside [log_start_offset, log_end_offset).
+  void Trim(Offset log_start_offset, Offset log_end_offset);
+
+  // Decides how to respond to a fetch at `offset`. `has_peers` is true if the partition has other replicas.
+  ReadDecision DecideRead(Offset offset, bool has_peers) const;
+
+  // Returns true if a client whose read has failed can expect a repair soon.
+  bool ExpectsRepair() const;
+
+  // Returns true if any damage is known that has not been abandoned.
+  bool HasRepairableDamage() const;
+
+  // Returns the next verification if one is due. The caller reports its end with FinishCheck().
+  std::optional<Suspicion> TakeSuspicion(int64_t now_ms);
+  void FinishCheck(const Suspicion& suspicion, int64_t started_ms, int64_t now_ms);
+
+  // Returns the next damage to repair if an attempt is due. The caller reports the result with one of the
+  // following two functions.
+  std::optional<storage::Damage> NextRepair(int64_t now_ms) const;
+  // Records that the segment with the offsets [base_offset, end_offset) is intact now. `changed` is false if
+  // the other replicas have only confirmed its content.
+  void RecordRepair(const storage::Damage& damage, Offset base_offset, Offset end_offset, bool changed);
+  // Returns true if the damage is abandoned until the broker restarts.
+  bool RecordFailure(const storage::Damage& damage, Failure failure, int64_t now_ms);
+
+  // Returns the damage that was added since the last call.
+  std::vector<storage::Damage> TakeUnreported();
+  // Returns all known damage if the damage checkpoint must be rewritten.
+  std::optional<std::vector<storage::Damage>> TakeCheckpoint();
+
+  bool damaged() const { return !entries_.empty(); }
+  // Returns true if ReplicaRepairer has anything to do, now or later.
+  bool has_work() const;
+  // Returns true if other replicas have confirmed a gap, which means that the topic was once compacted.
+  bool gaps_confirmed() const { return gaps_confirmed_; }
+  uint32_t repair_count() const { return repair_count_; }
+
+ private:
+  static constexpr int64_t kNever = INT64_MIN;
+
+  enum class State : uint8_t { kWithheld, kOverdue, kAbandoned };
+  struct Entry {
+    storage::Damage damage;
+    State state = State::kWithheld;
+    bool reported = false;
+    int attempts = 0;
+    int failures = 0;
+    int64_t first_attempt_ms = kNever;
+    int64_t next_attempt_ms = kNever;
+  };
+  struct RecentFetch {
+    Offset offset{-1};
+    int64_t check_after_ms = kNever;
+  };
+
+  bool RecordRepeatedFetch(RecentFetch& recent, uint64_t bytes, int64_t now_ms);
+
+  std::vector<Entry> entries_;
+  std::vector<Suspicion> suspicions_;
+  std::vector<Offset> repaired_offsets_;
+  std::array<RecentFetch, 4> recent_fetches_;
+  int64_t next_check_ms_ = kNever;
+  uint32_t repair_count_ = 0;
+  uint8_t next_recent_fetch_ = 0;
+  bool checkpoint_outdated_ = false;
+  bool gaps_confirmed_ = false;
+  bool unexplained_failure_ = false;  // A read has failed, but the verification found no damage.
+};
+
+}  // namespace dohle::replica

@@ -1,0 +1,48 @@
+#include "broker/replica/log_scrubber.h"
+
+#include <memory>
+#include <vector>
+
+#include "broker/replica/log_verification.h"
+#include "lib/base/log.h"
+
+namespace dohle::replica {
+namespace {
+
+// Shorter passes are repeated so often that they would fill the log.
+constexpr absl::Duration kLongPass = absl::Minutes(10);
+
+}  // namespace
+
+env::Task<void> LogScrubber::ScrubAll() {
+  if (throttle_.paused()) co_return;
+  const env::MonotonicTime started = env_.clock.Now();
+  const uint64_t bytes_before = verified_bytes_;
+  // A pass can take days, and it must not keep deleted partitions alive.
+  std::vector<std::weak_ptr<Partition>> partitions;
+  for (const auto& partition : partitions_.All()) partitions.push_back(partition);
+  // The starting point varies, so that a broker that restarts often still reaches all partitions.
+  const auto first = static_cast<size_t>(env_.clock.WallTimeMs());
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    if (throttle_.stopped()) co_return;
+    const std::shared_ptr<Partition> partition = partitions[(first + i) % partitions.size()].lock();
+    if (partition == nullptr) continue;
+    const PartitionSummary summary = co_await partition->Summarize();
+    if (summary.log_start_offset == summary.log_end_offset) continue;
+    const VerificationOptions options{
+        .check_indexes = true, .throttle = &throttle_, .verified_bytes = &verified_bytes_};
+    const Status verified = co_await VerifyLog(*partition, env_.blocking_pool, options);
+    if (absl::IsCancelled(verified)) co_return;
+    if (!verified.ok() && !absl::IsFailedPrecondition(verified)) {
+      log::Warning("replica", "The scrubber could not verify {} and will try again in its next pass: {}",
+                   ToString(partition->name()), Message(verified));
+    }
+  }
+  const absl::Duration duration = env_.clock.Now() - started;
+  if (++completed_passes_ == 1 || duration >= kLongPass) {
+    log::Info("replica", "The scrubber has verified {} bytes of {} replicas in {} s.",
+              verified_bytes_ - bytes_before, partitions.size(), absl::ToInt64Seconds(duration));
+  }
+}
+
+}  // namespace dohle::replica

@@ -1,0 +1,263 @@
+#include "broker/replica/replica_repairer.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "broker/replica/log_verification.h"
+#include "broker/storage/segment_repair.h"
+#include "lib/base/log.h"
+#include "lib/env/sleep.h"
+#include "lib/kafka/record_batch.h"
+
+namespace dohle::replica {
+namespace {
+
+using storage::Damage;
+using Failure = DamageTracker::Failure;
+
+constexpr uint64_t kCopyStepBytes = 1 << 20;
+// Producers have to retry while the leader waits for its followers and for the controller.
+constexpr absl::Duration kHandoverPollInterval = absl::Milliseconds(25);
+constexpr int kMaxHandoverPolls = 40;
+
+// Returns the other replicas, with those that are in sync first.
+std::vector<NodeId> PeersOf(const Leadership& leadership, NodeId self) {
+  std::vector<NodeId> peers = leadership.replicas;
+  std::erase(peers, self);
+  std::ranges::stable_partition(peers, [&](NodeId id) { return Contains(leadership.in_sync_replicas, id); });
+  return peers;
+}
+
+// Returns the base offset of the first batch if that batch is complete and has a valid CRC.
+std::optional<Offset> FirstIntactOffset(std::string_view batches) {
+  const auto batch = kafka::BatchCursor(batches).Next();
+  if (!batch || !batch->CrcMatches()) return std::nullopt;
+  return batch->base_offset();
+}
+
+}  // namespace
+
+struct ReplicaRepairer::Attempt {
+  Partition& partition;
+  std::optional<Damage> damage;
+  Leadership leadership;
+  Offset high_watermark{0};
+  std::unique_ptr<PeerReader> reader;
+  std::unique_ptr<storage::SegmentRepair> repair;  // Null until a peer has provided the damaged batch.
+  bool in_sync_peer_has_copy = false;
+};
+
+ReplicaRepairer::ReplicaRepairer(NodeId node_id, env::Env& env, const PartitionRegistry& partitions,
+                                 PeerReaderFactory make_reader)
+    : node_id_(node_id),
+      env_(env),
+      partitions_(partitions),
+      make_reader_(std::move(make_reader)),
+      throttle_(env.clock, nullptr) {}
+
+int64_t ReplicaRepairer::NowMs() const { return env_.clock.Now().nanoseconds() / 1'000'000; }
+
+size_t ReplicaRepairer::CountDamagedReplicas() const {
+  return partitions_.Some([](const Partition& partition) { return partition.damaged(); }).size();
+}
+
+env::Task<void> ReplicaRepairer::RepairAll() {
+  const auto has_work = [](const Partition& partition) { return partition.needs_repair(); };
+  const std::vector<std::shared_ptr<Partition>> partitions = partitions_.Some(has_work);
+  for (const auto& partition : partitions) {
+    if (throttle_.stopped()) co_return;
+    co_await CheckSuspicion(*partition);
+    co_await RepairNext(*partition);
+  }
+}
+
+env::Task<void> ReplicaRepairer::CheckSuspicion(Partition& partition) {
+  const int64_t started_ms = NowMs();
+  std::optional<Suspicion> suspicion;
+  auto take = [&](const ReplicaAccess& replica) {
+    suspicion = replica.damage.TakeSuspicion(started_ms);
+    return OkStatus();
+  };
+  (void)co_await partition.Inspect(take);
+  if (!suspicion) co_return;
+  const VerificationOptions options{.from = suspicion->from,
+                                    .max_bytes = suspicion->max_bytes,
+                                    .check_indexes = suspicion->max_bytes == UINT64_MAX,
+                                    .throttle = &throttle_};
+  const Status verified = co_await VerifyLog(partition, env_.blocking_pool, options);
+  if (!verified.ok())
+    log::Debug("replica", "{} was not verified: {}", ToString(partition.name()), Message(verified));
+  auto finish = [&](const ReplicaAccess& replica) {
+    replica.damage.FinishCheck(*suspicion, started_ms, NowMs());
+    return OkStatus();
+  };
+  (void)co_await partition.Inspect(finish);
+}
+
+// Logs new damage and updates the damage checkpoint. It runs in the lane of the partition.
+void ReplicaRepairer::ReportDamage(const Partition& partition, const ReplicaAccess& replica) {
+  for (const Damage& damage : replica.damage.TakeUnreported()) {
+    ++damage_found_;
+    log::Error("replica", "The replica of {} in {} is damaged: {}.", ToString(partition.name()),
+               replica.log.directory(), Describe(damage));
+  }
+  const std::optional<std::vector<Damage>> checkpoint = replica.damage.TakeCheckpoint();
+  if (!checkpoint) return;
+  if (const Status saved = replica.log.SaveDamage(*checkpoint); !saved.ok())
+    log::Warning("replica", "The damage checkpoint of {} was not updated: {}", ToString(partition.name()),
+                 Message(saved));
+}
+
+env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
+  Attempt attempt{partition};
+  auto take = [&](const ReplicaAccess& replica) {
+    replica.damage.Trim(replica.log.log_start_offset(), replica.log.log_end_offset());
+    ReportDamage(partition, replica);
+    // The replicas are unknown until the partition has received its metadata.
+    if (!replica.leadership.replicas.empty()) attempt.damage = replica.damage.NextRepair(NowMs());
+    attempt.leadership = replica.leadership;
+    attempt.high_watermark = replica.high_watermark;
+    return OkStatus();
+  };
+  (void)co_await partition.Inspect(take);
+  if (!attempt.damage) co_return;
+  attempt.reader = make_reader_();
+  const Status result = co_await Repair(attempt);
+  auto record = [&](const ReplicaAccess& replica) {
+    // The installation and its result share one turn in the lane, so that no reader sees a state in between.
+    Status installed = result.ok() ? attempt.repair->Install(replica.log) : result;
+    RecordResult(attempt, installed, replica);
+    ReportDamage(partition, replica);
+    return installed;
+  };
+  (void)co_await partition.Inspect(record);
+  auto remove_leftovers = [&attempt] {
+    attempt.repair.reset();
+    return true;
+  };
+  co_await env::RunBlocking<bool>(env_.blocking_pool, remove_leftovers);
+}
+
+void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica) {
+  const std::string name = ToString(attempt.partition.name());
+  const Damage& damage = *attempt.damage;
+  if (result.ok()) {
+    const storage::SegmentRepair& repair = *attempt.repair;
+    replica.damage.RecordRepair(damage, repair.base_offset(), repair.end_offset(), repair.changed());
+    if (repair.changed()) {
+      ++repairs_;
+      log::Info("replica", "Repaired the segment at offset {} of {} with {} bytes from other replicas.",
+                repair.base_offset().value(), name, repair.fetched_bytes());
+    } else {
+      log::Info("replica",
+                "The segment at offset {} of {} needs no repair, because the other replicas agree with it.",
+                repair.base_offset().value(), name);
+    }
+    return;
+  }
+  if (absl::IsCancelled(result)) return;
+  const bool may_pass = absl::IsUnavailable(result) || absl::IsAborted(result);
+  Failure failure = may_pass ? Failure::kPostponed : Failure::kFailed;
+  if (attempt.leadership.replicas.size() <= 1) failure = Failure::kImpossible;
+  if (replica.damage.RecordFailure(damage, failure, NowMs())) {
+    log::Error(
+        "replica",
+        "Cannot repair offset {} of {}: {}. The broker keeps the data and serves the intact records. "
+        "Restore the segment from a backup and restart the broker, or delete the records up to the damage.",
+        damage.first_offset.value(), name, Message(result));
+  } else if (replica.damage.ExpectsRepair()) {
+    log::Warning("replica", "The repair of offset {} of {} will be retried: {}", damage.first_offset.value(),
+                 name, Message(result));
+  }
+}
+
+// Writes the repaired copy of the segment, but does not install it.
+env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
+  const Damage& damage = *attempt.damage;
+  // Copying a segment is expensive, so the peers are asked first whether they can help at all.
+  const Status probed = co_await FetchFromPeers(attempt, damage.first_offset);
+  if (probed.ok() && attempt.in_sync_peer_has_copy) {
+    co_await HandOverLeadership(attempt, Offset(INT64_MAX));
+  } else if (!probed.ok() && damage.kind == Damage::Kind::kUnreadable &&
+             damage.first_offset >= attempt.high_watermark) {
+    // The followers can never copy this uncommitted batch. Under a new leader, this replica truncates it.
+    co_await HandOverLeadership(attempt, damage.first_offset);
+  }
+  if (!probed.ok()) co_return probed;
+
+  auto start = [&](const ReplicaAccess& replica) -> Status {
+    DOHLE_ASSIGN_OR_RETURN(
+        attempt.repair, storage::SegmentRepair::Start(replica.log, damage.first_offset, replica.gaps_expected,
+                                                      env_.clock.WallTimeMs()));
+    return OkStatus();
+  };
+  Status status = co_await attempt.partition.Inspect(start);
+  auto step = [&attempt] { return attempt.repair->Step(kCopyStepBytes); };
+  while (status.ok() && !attempt.repair->done()) {
+    if (throttle_.stopped()) co_return MakeStatus(StatusCode::kCancelled, "the broker is stopping");
+    status = co_await env::RunBlocking<Status>(env_.blocking_pool, step);
+    const std::optional<Offset> needed = attempt.repair->needed_offset();
+    if (status.ok() && needed) status = co_await FetchFromPeers(attempt, *needed);
+  }
+  co_return status;
+}
+
+// Asks one peer after the other until the repair accepts a response. Returns kUnavailable if a later attempt
+// may succeed, and kDataLoss if every peer has responded with unusable batches.
+env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offset) {
+  const TopicIdPartition key{attempt.partition.topic_id(), attempt.partition.name().partition};
+  Status failure =
+      MakeStatus(StatusCode::kDataLoss, "no other replica has an intact copy of offset {}", offset.value());
+  std::map<Offset, std::string> gaps;  // Responses that start after `offset`, by their first offset.
+  bool in_sync_peer_responded = false;
+  bool in_sync_peer_failed = false;
+  const std::vector<NodeId> peers = PeersOf(attempt.leadership, node_id_);
+  for (const NodeId peer : peers) {
+    if (throttle_.stopped()) co_return MakeStatus(StatusCode::kCancelled, "the broker is stopping");
+    const bool in_sync = Contains(attempt.leadership.in_sync_replicas, peer);
+    StatusOr<std::string> batches = co_await attempt.reader->Read(peer, key, offset);
+    if (absl::IsUnavailable(batches.status())) {
+      failure = batches.status();
+      in_sync_peer_failed = in_sync_peer_failed || in_sync;
+    }
+    const std::optional<Offset> first = batches.ok() ? FirstIntactOffset(*batches) : std::nullopt;
+    if (!first) continue;
+    if (*first > offset) {
+      in_sync_peer_responded = in_sync_peer_responded || in_sync;
+      gaps.emplace(*first, *std::move(batches));
+      continue;
+    }
+    const StatusOr<bool> accepted = co_await Offer(attempt, *batches);
+    if (!accepted.ok() || *accepted) {
+      attempt.in_sync_peer_has_copy = in_sync;
+      co_return accepted.status();
+    }
+  }
+  // A peer may lack the records because it is damaged itself, so a gap is believed only as a last resort.
+  if (gaps.empty() || !in_sync_peer_responded || in_sync_peer_failed) co_return failure;
+  const StatusOr<bool> accepted = co_await Offer(attempt, gaps.begin()->second);
+  if (!accepted.ok() || *accepted) co_return accepted.status();
+  co_return failure;
+}
+
+env::Task<StatusOr<bool>> ReplicaRepairer::Offer(Attempt& attempt, const std::string& batches) {
+  if (attempt.repair == nullptr) co_return true;
+  auto offer = [&] { return attempt.repair->Offer(batches); };
+  co_return co_await env::RunBlocking<StatusOr<bool>>(env_.blocking_pool, offer);
+}
+
+// A failed handover is harmless, because the repair also works while this broker leads.
+env::Task<void> ReplicaRepairer::HandOverLeadership(Attempt& attempt, Offset required_end) {
+  if (attempt.leadership.leader != node_id_) co_return;
+  for (int poll = 0; poll < kMaxHandoverPolls && !throttle_.stopped(); ++poll) {
+    const bool in_progress = co_await attempt.partition.Resign(attempt.leadership.leader_epoch, required_end);
+    if (!in_progress) break;
+    co_await env::Sleep(kHandoverPollInterval);
+  }
+  co_await attempt.partition.StopResigning();
+}
+
+}  // namespace dohle::replica

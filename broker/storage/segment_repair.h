@@ -1,0 +1,95 @@
+// Replaces a damaged segment with a copy that combines its intact batches with batches from other replicas.
+//
+// The copy is written next to the segment under a name that ends with ".cleaned", so that both Dohle and
+// Apache Kafka delete it after a crash. The segment stays untouched until the copy is complete and synced,
+// and a single rename then replaces it. The log is never truncated and its offsets never change.
+//
+//   auto repair = SegmentRepair::Start(log, offset, ...);  // In the lane of the log.
+//   while (!repair->done()) {
+//     repair->Step(max_bytes);
+//     if (repair->needed_offset()) repair->Offer(the batches of another replica at that offset);
+//   }
+//   repair->Install(log);                                  // In the lane of the log.
+//
+// All calls and the destructor block, so they run on I/O threads. One caller uses a repair at a time.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/storage/segment_view.h"
+
+namespace dohle::storage {
+
+class SegmentRepair {
+ public:
+  // Prepares the repair of the segment that contains `offset`, and rolls the log if that is the active
+  // segment. `gaps_allowed` is explained in BatchRules. `now_ms` is the wall time.
+  static StatusOr<std::unique_ptr<SegmentRepair>> Start(Log& log, Offset offset, bool gaps_allowed,
+                                                        int64_t now_ms);
+  // Removes the copy unless it was installed.
+  ~SegmentRepair();
+  SegmentRepair(const SegmentRepair&) = delete;
+  SegmentRepair& operator=(const SegmentRepair&) = delete;
+
+  // Copies about `max_bytes`. It stops early if it needs a batch from another replica.
+  Status Step(uint64_t max_bytes);
+
+  // Returns the offset that must be fetched from another replica before the next Step(), if there is one.
+  std::optional<Offset> needed_offset() const;
+
+  // Takes the batches that another replica returned for needed_offset(). Returns false and changes nothing if
+  // the first batch is damaged as well or does not belong at that place.
+  StatusOr<bool> Offer(std::string_view batches);
+
+  // Returns true when the copy is complete and synced.
+  bool done() const { return done_; }
+
+  // Replaces the segment with the copy if they differ, and rebuilds the leader epoch checkpoint if that has
+  // turned out to be wrong. Returns kAborted if the log has changed the segment since Start().
+  Status Install(Log& log);
+
+  // Returns false if the other replicas have only confirmed what the log already contained.
+  bool changed() const { return changed_ || epochs_wrong_; }
+  Offset base_offset() const { return view_.base_offset; }
+  Offset end_offset() const { return view_.rules.end_offset; }
+  // Returns the number of bytes that were taken from other replicas.
+  uint64_t fetched_bytes() const { return fetched_bytes_; }
+
+ private:
+  SegmentRepair(SegmentView view, int32_t index_interval_bytes, int64_t now_ms);
+  StatusOr<bool> CopyLocalBatches(uint64_t max_bytes);
+  StatusOr<bool> CopyOfferedBatch();
+  Status CopyFetchedBatch(std::string_view batch);
+  StatusOr<bool> MatchesLocalBytes(std::string_view batch) const;
+  void Buffer(std::string_view batch);
+  Status WriteBuffer();
+  Status Complete();
+  Status ReplaceFiles(Segment& segment);
+  static Status RebuildEpochs(Log& log);
+
+  SegmentView view_;
+  const int32_t index_interval_bytes_;
+  const int64_t now_ms_;
+  std::unique_ptr<Segment> copy_;
+  std::string buffer_;
+  std::vector<BatchHeader> buffered_headers_;
+
+  uint64_t position_ = 0;  // The place in the damaged file where the next batch is expected.
+  Offset next_offset_;
+  // After a fetched batch, `position_` is only a guess until a local batch confirms it.
+  bool position_is_guessed_ = false;
+  std::string offered_;
+  size_t offered_at_ = 0;
+  uint64_t fetched_bytes_ = 0;
+  bool needs_offer_ = false;
+  bool changed_ = false;
+  bool epochs_wrong_ = false;
+  bool done_ = false;
+};
+
+}  // namespace dohle::storage

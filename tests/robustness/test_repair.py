@@ -1,0 +1,327 @@
+"""Tests that damaged replicas are repaired, and that the settings of the storage and replica layers take effect."""
+
+import shutil
+import struct
+import time
+
+import pytest
+
+from harness import log_files, wire
+from harness.process import Failure
+from harness.scenario import check, equal, eventually
+from interop.admin_endpoint import Admin
+
+TOPIC_RESOURCE, BROKER_RESOURCE = 2, 4
+SET, DELETE = 0, 1
+MAX_TIMESTAMP = -3
+CORRUPT_MESSAGE = 2
+HEADER_BYTES = 61
+VALUE_BYTES = 300
+BATCHES_PER_SEGMENT = 4
+# Every append after this many batches starts a new segment, because the batches are this far apart in time.
+BATCH_INTERVAL_MS = 1000
+SEGMENTS = {"segment.ms": BATCHES_PER_SEGMENT * BATCH_INTERVAL_MS - 500}
+NO_SCRUBBER = {"dohle.log.scrub.bytes.per.second": 0}
+START_MS = time.time_ns() // 1_000_000
+
+
+def succeed(response, what):
+    """Raises Failure, so that `eventually` retries, unless the response has no error code."""
+    equal(0, response["errorCode"], f"the error code of {what}")
+    return response
+
+
+def ask_leader(cluster, topic, api, version, body):
+    leader = cluster.state.leader(topic)
+    check(leader, f"{topic} has a leader")
+    return cluster.state.ask(leader, api, version, body)
+
+
+def produce(cluster, topic, value, timestamp_ms, key=None, **fields):
+    records = wire.batch([wire.record(0, key, value)], timestamp_ms, **fields)
+    body = {"acks": -1, "timeoutMs": 10000, "topicData": [{"name": topic, "partitionData": [{"index": 0, "records": records}]}]}
+    eventually(lambda: succeed(ask_leader(cluster, topic, "Produce", 9, body)["responses"][0]["partitionResponses"][0], "Produce"),
+               "a record is produced")
+
+
+def create_topic(cluster, replicas, configs=None, topic="orders"):
+    cluster.state.create_topic(topic, 1, assignment={0: replicas}, configs=configs)
+    cluster.await_whole(topic)
+
+
+def fill(cluster, count=3 * BATCHES_PER_SEGMENT, first=0):
+    for index in range(first, first + count):
+        produce(cluster, "orders", b"%0*d" % (VALUE_BYTES, index), START_MS + index * BATCH_INTERVAL_MS, key=b"%02d" % index)
+
+
+def stored(node, topic="orders"):
+    return b"".join(path.read_bytes() for path in segments(node, topic))
+
+
+def segments(node, topic="orders"):
+    return sorted(node.partition_directory(topic, 0).glob("*.log"))
+
+
+def flip(path, position):
+    with open(path, "r+b") as file:
+        file.seek(position)
+        byte = file.read(1)[0]
+        file.seek(position)
+        file.write(bytes([byte ^ 1]))
+
+
+def batch_bytes(path):
+    return struct.unpack_from(">i", path.read_bytes(), 8)[0] + 12
+
+
+def consume(cluster, count):
+    """Returns the first `count` batches. Like a real consumer, it fetches a batch again if its CRC is wrong."""
+    batches = []
+
+    def poll():
+        leader = cluster.state.leader("orders")
+        check(leader, "the topic has a leader")
+        data = succeed(cluster.state.fetch(leader, "orders", 0, len(batches)), "Fetch")["records"]
+        while len(data) >= HEADER_BYTES:
+            size = struct.unpack_from(">i", data, 8)[0] + 12
+            check(struct.unpack_from(">I", data, 17)[0] == wire.crc32c(data[21:size]), "the batch has a valid CRC")
+            assert struct.unpack_from(">q", data)[0] == len(batches), "the broker has skipped records"
+            batches.append(data[:size])
+            data = data[size:]
+        return len(batches) >= count
+
+    eventually(poll, f"{count} batches are consumed")
+    return b"".join(batches)
+
+
+def await_copies(cluster, original, topic="orders"):
+    def all_equal():
+        try:
+            return all(stored(node, topic).startswith(original) for node in cluster.brokers())
+        except FileNotFoundError:
+            return False
+
+    eventually(all_equal, "every replica has the original bytes")
+    cluster.await_whole(topic)
+    cluster.check_alive()
+
+
+def metric(node, name):
+    return Admin(node).scrape().get(name)
+
+
+def alter_config(cluster, node, resource_type, name, configs):
+    changes = [{"name": key, "configOperation": DELETE if value is None else SET, "value": value} for key, value in configs.items()]
+    body = {"resources": [{"resourceType": resource_type, "resourceName": name, "configs": changes}]}
+    succeed(cluster.state.ask(node, "IncrementalAlterConfigs", 1, body)["responses"][0], "IncrementalAlterConfigs")
+
+
+def elect_first_replica(cluster, topic):
+    """Makes the first replica the leader once it is in sync, and returns without waiting for it to stay leader."""
+    cluster.await_whole(topic)
+    before = cluster.state.partitions(topic)[0]
+
+    def elected():
+        cluster.state.elect_preferred()
+        now = cluster.state.partitions(topic)[0]
+        return now.leader == now.replicas[0] or now.epoch > before.epoch
+
+    eventually(elected, "the first replica is elected")
+
+
+@pytest.fixture
+def filled_cluster(new_cluster):
+    """Returns a function that starts three brokers with one replicated partition of three segments."""
+
+    def start(configs=None, overrides=None):
+        cluster = new_cluster(overrides=overrides).start()
+        create_topic(cluster, [1, 2, 3], {**SEGMENTS, **(configs or {})})
+        fill(cluster)
+        equal(3, len(segments(cluster.nodes[1])), "the number of segments")
+        return cluster, stored(cluster.nodes[1])
+
+    return start
+
+
+def test_flipped_bit_in_group_offsets(new_cluster):
+    cluster = new_cluster(overrides={"offsets.topic.num.partitions": 1}).start()
+    create_topic(cluster, [1, 2, 3])
+    topic = "__consumer_offsets"
+    eventually(lambda: succeed(cluster.state.ask(cluster.nodes[1], "FindCoordinator", 3, {"key": "billing"}), "FindCoordinator"),
+               "the group has a coordinator")
+    commit = {"groupId": "billing", "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "committedOffset": 42}]}]}
+    eventually(lambda: succeed(ask_leader(cluster, topic, "OffsetCommit", 8, commit)["topics"][0]["partitions"][0], "OffsetCommit"),
+               "the offset is committed")
+    cluster.await_whole(topic)
+    preferred = cluster.nodes[cluster.state.partitions(topic)[0].replicas[0]]
+    preferred.stop()
+    original = stored(preferred, topic)
+    flip(segments(preferred, topic)[0], HEADER_BYTES + 10)
+    preferred.start()
+    elect_first_replica(cluster, topic)
+
+    await_copies(cluster, original, topic)
+    fetch = {"groupId": "billing", "topics": [{"name": "orders", "partitionIndexes": [0]}]}
+    response = eventually(lambda: succeed(ask_leader(cluster, topic, "OffsetFetch", 7, fetch), "OffsetFetch"), "the group is loaded")
+    equal(42, response["topics"][0]["partitions"][0]["committedOffset"], "the committed offset")
+
+
+def remove_segment(path):
+    for file in path.parent.glob(f"{path.stem}.*"):
+        file.unlink()
+
+
+DAMAGE = {
+    "record": lambda logs: flip(logs[1], batch_bytes(logs[1]) + 100),
+    "length": lambda logs: flip(logs[1], 8),
+    "magic_in_active_segment": lambda logs: flip(logs[2], 16),
+    "base_offset": lambda logs: flip(logs[1], 6),
+    "leader_epoch": lambda logs: flip(logs[1], 14),
+    "truncated_segment": lambda logs: logs[1].write_bytes(logs[1].read_bytes()[:batch_bytes(logs[1])]),
+    "missing_first_segment": lambda logs: remove_segment(logs[0]),
+    "missing_middle_segment": lambda logs: remove_segment(logs[1]),
+}
+
+
+@pytest.mark.parametrize("damage", DAMAGE)
+def test_a_consumer_reads_everything_from_a_damaged_leader(filled_cluster, damage):
+    cluster, original = filled_cluster(overrides=NO_SCRUBBER)
+    node = cluster.nodes[1]
+    node.stop()
+    DAMAGE[damage](segments(node))
+    node.start()
+    elect_first_replica(cluster, "orders")
+
+    check(consume(cluster, 3 * BATCHES_PER_SEGMENT) == original, "the consumer has received the original batches")
+    await_copies(cluster, original)
+
+
+def test_the_scrubber_repairs_replicas_that_are_damaged_in_different_places(filled_cluster):
+    cluster, original = filled_cluster(overrides=NO_SCRUBBER)
+    await_copies(cluster, original)
+    for index, node in enumerate(cluster.brokers()):
+        path = segments(node)[0]
+        flip(path, index * batch_bytes(path) + 100)
+    alter_config(cluster, cluster.nodes[1], BROKER_RESOURCE, "", {"dohle.log.scrub.bytes.per.second": "1000000"})
+
+    await_copies(cluster, original)
+    for node in cluster.brokers():
+        eventually(lambda: metric(node, "dohle_log_repairs_total") == 1, "the repair is counted")
+        equal(0, metric(node, "dohle_log_damaged_replicas"), "the number of damaged replicas")
+        check(metric(node, "dohle_log_scrubbed_bytes_total") > 0, "the scrubber reports its progress")
+
+
+def test_a_follower_does_not_copy_a_damaged_batch(filled_cluster):
+    cluster, _ = filled_cluster(overrides=NO_SCRUBBER)
+    leader, follower = cluster.nodes[1], cluster.nodes[3]
+    follower.stop()
+    fill(cluster, BATCHES_PER_SEGMENT, first=3 * BATCHES_PER_SEGMENT)
+    original = stored(leader)
+    path = segments(leader)[-1]
+    flip(path, batch_bytes(path) + 100)
+    flip(path, 3 * batch_bytes(path) + 6)
+    follower.start()
+
+    await_copies(cluster, original)
+    equal(0, metric(follower, "dohle_log_damage_found_total"), "the damage on the follower")
+
+
+@pytest.mark.parametrize("loss", ["tail", "directory"])
+def test_a_replica_that_lost_records_does_not_make_the_others_truncate(filled_cluster, loss):
+    cluster, original = filled_cluster()
+    await_copies(cluster, original)
+    cluster.stop()
+    node = cluster.nodes[1]
+    if loss == "tail":
+        remove_segment(segments(node)[-1])
+    else:
+        shutil.rmtree(node.partition_directory("orders", 0))
+    cluster.start()
+
+    await_copies(cluster, original)
+    check("reports an unclean shutdown" in node.log_path.read_text(), "the broker reports the loss")
+
+
+def test_the_only_replica_keeps_its_data_and_remembers_the_damage(new_cluster):
+    cluster = new_cluster(1, overrides={"min.insync.replicas": 1}).start()
+    node = cluster.nodes[1]
+    create_topic(cluster, [1], SEGMENTS)
+    fill(cluster)
+    path = segments(node)[0]
+    flip(path, batch_bytes(path) + 100)
+    damaged = stored(node)
+
+    eventually(lambda: cluster.state.fetch(node, "orders", 0, 1)["errorCode"] == CORRUPT_MESSAGE, "the damage is found")
+    for offset in (0, 2):
+        check(succeed(cluster.state.fetch(node, "orders", 0, offset), "Fetch")["records"], f"offset {offset} is served")
+    node.overrides.update(NO_SCRUBBER)
+    cluster.restart(node)
+    eventually(lambda: metric(node, "dohle_log_damaged_replicas") == 1, "the damage is known after a restart")
+    check(stored(node) == damaged, "no byte has changed")
+
+
+@pytest.mark.quick
+def test_max_timestamp_after_delete_records(new_cluster):
+    cluster = new_cluster(1, overrides={"min.insync.replicas": 1}).start()
+    create_topic(cluster, [1])
+    for seconds in (9, 1, 3, 2):
+        produce(cluster, "orders", b"value", START_MS + 1000 * seconds)
+    delete = {"topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "offset": 1}]}], "timeoutMs": 10000}
+    succeed(ask_leader(cluster, "orders", "DeleteRecords", 2, delete)["topics"][0]["partitions"][0], "DeleteRecords")
+
+    body = {"replicaId": -1, "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "timestamp": MAX_TIMESTAMP}]}]}
+    found = ask_leader(cluster, "orders", "ListOffsets", 7, body)["topics"][0]["partitions"][0]
+    equal((2, START_MS + 3000), (found["offset"], found["timestamp"]), "the offset and timestamp of the newest record")
+
+
+@pytest.mark.quick
+def test_idle_producer_expires(new_cluster):
+    # The first retention check would expire producers too, so it is postponed.
+    cluster = new_cluster(1, overrides={"min.insync.replicas": 1, "producer.id.expiration.check.interval.ms": 100,
+                                        "log.initial.task.delay.ms": 3_600_000}).start()
+    create_topic(cluster, [1])
+    produce(cluster, "orders", b"value", START_MS, producer_id=7, producer_epoch=0, base_sequence=0)
+
+    def producers():
+        response = ask_leader(cluster, "orders", "DescribeProducers", 0, {"topics": [{"name": "orders", "partitionIndexes": [0]}]})
+        return succeed(response["topics"][0]["partitions"][0], "DescribeProducers")["activeProducers"]
+
+    equal(1, len(producers()), "the number of producers")
+    alter_config(cluster, cluster.nodes[1], BROKER_RESOURCE, "", {"producer.id.expiration.ms": "1"})
+    eventually(lambda: not producers(), "the producer expires", 20)
+
+
+def test_removed_throttle(new_cluster):
+    cluster = new_cluster(overrides={"replica.fetch.max.bytes": 1, "min.insync.replicas": 1}).start()
+    source, target = cluster.nodes[1], cluster.nodes[2]
+    create_topic(cluster, [1])
+    fill(cluster)
+    alter_config(cluster, target, BROKER_RESOURCE, "2", {"follower.replication.throttled.rate": "1"})
+    alter_config(cluster, source, TOPIC_RESOURCE, "orders", {"follower.replication.throttled.replicas": "*"})
+    body = {"timeoutMs": 10000, "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "replicas": [2]}]}]}
+    succeed(cluster.state.ask(source, "AlterPartitionReassignments", 0, body), "AlterPartitionReassignments")
+    eventually(lambda: stored(target), "the first batch is copied")
+    check(len(stored(target)) < len(stored(source)), "the throttle delays the other batches")
+
+    alter_config(cluster, target, BROKER_RESOURCE, "2", {"follower.replication.throttled.rate": None})
+    eventually(lambda: cluster.state.partitions("orders")[0].replicas == [2], "the reassignment completes", 30)
+
+
+def test_the_cleaner_obeys_a_changed_throttle(new_cluster):
+    cluster = new_cluster(1, overrides={"min.insync.replicas": 1, "log.cleaner.backoff.ms": 100,
+                                        "log.cleaner.io.max.bytes.per.second": 1}).start()
+    node = cluster.nodes[1]
+    create_topic(cluster, [1], {**SEGMENTS, "cleanup.policy": "compact"})
+    for index in range(2 * BATCHES_PER_SEGMENT):
+        produce(cluster, "orders", bytes(VALUE_BYTES), START_MS + index * BATCH_INTERVAL_MS, key=b"key")
+
+    def compacted():
+        try:
+            return len(log_files.batches(node.partition_directory("orders", 0))) < 2 * BATCHES_PER_SEGMENT
+        except FileNotFoundError:
+            return False
+
+    with pytest.raises(Failure):
+        eventually(compacted, "the log is compacted in spite of the throttle", 2)
+    alter_config(cluster, node, BROKER_RESOURCE, "", {"log.cleaner.io.max.bytes.per.second": "1e9"})
+    eventually(compacted, "the log is compacted", 30)
