@@ -7,7 +7,7 @@ namespace dohle::resources {
 namespace {
 
 // Of update mode "cluster-wide". tests/operator holds the list against the broker's own.
-constexpr std::array<std::string_view, 61> kKeys = {
+constexpr std::array<std::string_view, 62> kKeys = {
     "background.threads",
     "compression.gzip.level",
     "compression.lz4.level",
