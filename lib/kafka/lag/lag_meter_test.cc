@@ -173,5 +173,17 @@ TEST_F(LagMeterTest, SumsStayCompleteBeyondTheLimitOnSeries) {
   EXPECT_EQ(Samples(LagSeries::kLeftOut), std::vector<double>{kMaxPartitionSeries + 1});
 }
 
+TEST_F(LagMeterTest, LeavesOutTheMostExpensiveGroupsBeyondTheLimitOnMeasurements) {
+  constexpr size_t kPartitions = 10'000;
+  const std::string long_id(32'000, 'x');
+  LagTracker tracker;
+  tracker.Begin({{"t", id_, std::vector<NodeId>(kPartitions, kNoNode)}},
+                {{long_id, 1, {{"t", {}}}}, {"ordinary", 1, {{"t", {}}}}});
+  snapshot_ = tracker.Finish(0);
+  ASSERT_EQ(snapshot_->lags.size(), 1u);
+  EXPECT_EQ(snapshot_->lags[0].group, "ordinary");
+  EXPECT_EQ(Samples(LagSeries::kLeftOut), std::vector<double>{kPartitions});
+}
+
 }  // namespace
 }  // namespace dohle::kafka::lag

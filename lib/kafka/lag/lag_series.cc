@@ -111,7 +111,7 @@ void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels la
     return;
   }
   size_t room = kMaxPartitionSeries;
-  size_t left_out = 0;
+  size_t left_out = snapshot.unmeasured_partitions;
   LabelBudget partition_labels;
   for (const TopicLag& lag : snapshot.lags) {
     if (!group_labels.Take(lag.group, lag.topic, 1)) {

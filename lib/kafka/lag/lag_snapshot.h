@@ -72,10 +72,11 @@ struct TopicBounds {
 };
 
 struct LagSnapshot {
-  int64_t time_ms = 0;              // Milliseconds since the epoch.
-  std::vector<TopicLag> lags;       // Sorted by group, then by topic.
-  std::vector<GroupSize> groups;    // Sorted by group.
-  std::vector<TopicBounds> topics;  // Sorted by topic.
+  int64_t time_ms = 0;               // Milliseconds since the epoch.
+  std::vector<TopicLag> lags;        // Sorted by group, then by topic.
+  std::vector<GroupSize> groups;     // Sorted by group.
+  std::vector<TopicBounds> topics;   // Sorted by topic.
+  size_t unmeasured_partitions = 0;  // The pairs of group and partition that are missing from `lags`.
 };
 
 }  // namespace dohle::kafka::lag

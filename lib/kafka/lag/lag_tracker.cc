@@ -10,6 +10,10 @@ namespace {
 // Compaction can remove the record that a search found, so a search is repeated after this time.
 constexpr int64_t kSearchLifetimeMs = 60'000;
 
+// Returns how many times each partition of a group counts towards the limit on a measurement. The result
+// repeats the group id for every topic, and the id can be 32 KiB long.
+size_t GroupWeight(const std::string& group) { return 1 + group.size() / 128; }
+
 double SecondsBetween(int64_t from_ms, int64_t to_ms) {
   return static_cast<double>(std::max<int64_t>(to_ms - from_ms, 0)) / 1000;
 }
@@ -34,6 +38,7 @@ void LagTracker::Begin(std::vector<TopicLeaders> topics, std::vector<ConsumerGro
   }
   groups_ = std::move(groups);
   std::ranges::sort(groups_, {}, &ConsumerGroup::id);
+  DropExcessTopics();
   for (const ConsumerGroup& group : groups_) {
     for (const auto& [name, offsets] : group.topics) {
       const auto topic = topics_.find(name);
@@ -44,6 +49,39 @@ void LagTracker::Begin(std::vector<TopicLeaders> topics, std::vector<ConsumerGro
         partition.committed.push_back(committed == offsets.end() ? 0 : committed->second);
       }
     }
+  }
+}
+
+void LagTracker::DropExcessTopics() {
+  // The sums of a topic cost about as much as this many partitions.
+  constexpr size_t kTopicOverhead = 8;
+  struct Consumed {
+    size_t cost;
+    size_t partitions;
+    ConsumerGroup* group;
+    const std::string* topic;
+  };
+  std::vector<Consumed> consumed;
+  size_t total_cost = 0;
+  for (ConsumerGroup& group : groups_) {
+    for (const auto& [name, offsets] : group.topics) {
+      const auto topic = topics_.find(name);
+      if (topic == topics_.end()) continue;
+      const size_t partitions = topic->second.partitions.size();
+      consumed.push_back(
+          {(partitions + kTopicOverhead) * GroupWeight(group.id), partitions, &group, &topic->first});
+      total_cost += consumed.back().cost;
+    }
+  }
+  unmeasured_partitions_ = 0;
+  if (total_cost <= kMaxMeasuredPartitions) return;
+  std::stable_sort(consumed.begin(), consumed.end(),
+                   [](const Consumed& a, const Consumed& b) { return a.cost < b.cost; });
+  for (; total_cost > kMaxMeasuredPartitions; consumed.pop_back()) {
+    const Consumed& largest = consumed.back();
+    total_cost -= largest.cost;
+    unmeasured_partitions_ += largest.partitions;
+    largest.group->topics.erase(*largest.topic);
   }
 }
 
@@ -90,7 +128,9 @@ std::vector<RecordSearch> LagTracker::PendingSearches(const std::vector<TopicPar
     positions.erase(std::unique(positions.begin(), positions.end()), positions.end());
     std::erase_if(partition->results,
                   [&](const auto& entry) { return !std::ranges::binary_search(positions, entry.first); });
+    const size_t max_searches = by_last_search.size() + kMaxSearchesPerPartition;
     for (const int64_t position : positions) {
+      if (by_last_search.size() == max_searches) break;
       RecordSearch search{name, position, position, bounds.end, std::nullopt};
       const auto result = partition->results.find(position);
       if (result != partition->results.end() && now_ms - result->second.searched_ms < kSearchLifetimeMs) {
@@ -154,6 +194,7 @@ void LagTracker::FillLag(const Partition& partition, const PartitionLag* previou
 std::shared_ptr<const LagSnapshot> LagTracker::Finish(int64_t now_ms) {
   auto snapshot = std::make_shared<LagSnapshot>();
   snapshot->time_ms = now_ms;
+  snapshot->unmeasured_partitions = unmeasured_partitions_;
   for (const ConsumerGroup& group : groups_) {
     snapshot->groups.push_back({group.id, group.members});
     for (const auto& [name, offsets] : group.topics) {

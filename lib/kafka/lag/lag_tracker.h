@@ -46,6 +46,14 @@ struct RecordSearch {
 
 class LagTracker {
  public:
+  // A measurement covers about this many pairs of group and partition. A subscription of a few bytes gives a
+  // group a lag in every partition of a topic, so clients could otherwise exhaust the memory. The pairs of
+  // group and topic that cost the most are left out first.
+  static constexpr size_t kMaxMeasuredPartitions = 2'000'000;
+  // PendingSearches() returns at most this many searches for one partition. Each of them needs its own Fetch
+  // request.
+  static constexpr size_t kMaxSearchesPerPartition = 256;
+
   // Starts a measurement of `topics` and `groups`. Forgets all other topics and groups, and topics whose id
   // has changed. Offsets that a group has committed for a topic outside of `topics` are ignored.
   void Begin(std::vector<TopicLeaders> topics, std::vector<ConsumerGroup> groups);
@@ -82,6 +90,8 @@ class LagTracker {
     std::vector<Partition> partitions;
   };
 
+  // Removes topics from `groups_` until the rest fits into kMaxMeasuredPartitions.
+  void DropExcessTopics();
   Partition* Find(const TopicPartition& partition);
   const TopicLag* PreviousLag(const std::string& group, const std::string& topic) const;
   void FillLag(const Partition& partition, const PartitionLag* previous, int64_t now_ms,
@@ -89,6 +99,7 @@ class LagTracker {
 
   std::map<std::string, Topic, std::less<>> topics_;
   std::vector<ConsumerGroup> groups_;  // Sorted by id.
+  size_t unmeasured_partitions_ = 0;
   std::shared_ptr<const LagSnapshot> previous_;
 };
 
