@@ -122,7 +122,8 @@ StatusOr<metadata::EncodedRecords> EncodeRecords(const RecordList& records) {
   encoded.reserve(records.size());
   size_t bytes = kBatchOverheadBytes;
   for (const VersionedRecord& record : records) {
-    encoded.push_back(kafka::EncodeMetadataRecord(record.record, record.version));
+    DOHLE_ASSIGN_OR_RETURN(std::string framed, kafka::TryEncodeMetadataRecord(record.record, record.version));
+    encoded.push_back(std::move(framed));
     bytes += encoded.back().size() + kRecordOverheadBytes;
     if (bytes > kMaxBatchBytes) {
       return MakeStatus(StatusCode::kInvalidArgument,

@@ -25,7 +25,7 @@ void Append(ControlRecordType type, const Message& message, int64_t now_ms,
   kafka::Writer writer(kafka::EncodedSize(message, 0));
   kafka::Encode(message, 0, writer);
   const std::string key = kafka::ControlRecordKey(type);
-  const std::string value = writer.Finish().bytes;
+  const std::string value = kafka::BytesOrDie(kafka::TakeBytes(writer.Finish()));
   batch->Append(now_ms, key, value);
 }
 

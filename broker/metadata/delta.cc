@@ -408,7 +408,8 @@ Status MetadataDelta::Replay(std::string_view framed) {
 }
 
 Status MetadataDelta::Replay(const VersionedRecord& record) {
-  const std::string framed = kafka::EncodeMetadataRecord(record.record, record.version);
+  DOHLE_ASSIGN_OR_RETURN(const std::string framed,
+                         kafka::TryEncodeMetadataRecord(record.record, record.version));
   return std::visit(RecordReplay(this, framed, record.version), record.record);
 }
 

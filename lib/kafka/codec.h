@@ -20,26 +20,35 @@ absl::Status DecodeWhole(std::string_view bytes, int16_t version, M* message) {
   return reader.status();
 }
 
-// For messages without spliced records.
+// Each encoder below has two forms, and both are for messages without spliced records. TryEncode...() returns
+// kInvalidArgument if a value is too long for its field. Encode...() aborts the process in that case, so use
+// it only for values that are known to fit, such as constants and values that were decoded from the same
+// format.
+
+// Encodes the message without a prefix.
 template <typename M>
-std::string EncodeWhole(const M& message, int16_t version) {
+absl::StatusOr<std::string> TryEncodeWhole(const M& message, int16_t version) {
   Writer writer(EncodedSize(message, version));
   Encode(message, version, writer);
-  EncodedMessage encoded = writer.Finish();
-  DOHLE_CHECK(encoded.splices.empty());
-  return std::move(encoded.bytes);
+  return TakeBytes(writer.Finish());
+}
+template <typename M>
+std::string EncodeWhole(const M& message, int16_t version) {
+  return BytesOrDie(TryEncodeWhole(message, version));
 }
 
-// int16 version, then the message: values in the logs of coordinators, transaction markers, the consumer's
-// protocol.
+// Encodes the version as an int16, followed by the message. This is the format of values in the logs of
+// coordinators, of transaction markers and of the consumer protocol.
 template <typename M>
-std::string EncodeVersionPrefixed(const M& message, int16_t version) {
+absl::StatusOr<std::string> TryEncodeVersionPrefixed(const M& message, int16_t version) {
   Writer writer(sizeof(int16_t) + EncodedSize(message, version));
   writer.Int16(version);
   Encode(message, version, writer);
-  EncodedMessage encoded = writer.Finish();
-  DOHLE_CHECK(encoded.splices.empty());
-  return std::move(encoded.bytes);
+  return TakeBytes(writer.Finish());
+}
+template <typename M>
+std::string EncodeVersionPrefixed(const M& message, int16_t version) {
+  return BytesOrDie(TryEncodeVersionPrefixed(message, version));
 }
 
 // Borrows from `bytes`. kUnimplemented for a version that we don't know. Returns the version by `version` if
@@ -53,14 +62,18 @@ absl::Status DecodeVersionPrefixed(std::string_view bytes, M* message, int16_t* 
   return DecodeWhole(bytes.substr(sizeof(int16_t)), found, message);
 }
 
-// int16 record type, then the key: keys in the logs of coordinators. A key's message has one version only,
-// its first.
+// Encodes the record type as an int16, followed by the key. This is the format of keys in the logs of
+// coordinators. A key has only one version. Returns kInvalidArgument if a value is too long for its field.
 template <typename Key>
-std::string EncodeCoordinatorKey(const Key& key) {
+absl::StatusOr<std::string> TryEncodeCoordinatorKey(const Key& key) {
   Writer writer;
   writer.Int16(Key::kCoordinatorRecordType);
   Encode(key, Key::kVersions.min, writer);
-  return writer.Finish().bytes;
+  return TakeBytes(writer.Finish());
+}
+template <typename Key>
+std::string EncodeCoordinatorKey(const Key& key) {
+  return BytesOrDie(TryEncodeCoordinatorKey(key));
 }
 
 // The type of a coordinator's record, to be compared with Key::kCoordinatorRecordType; -1 if `key` is too

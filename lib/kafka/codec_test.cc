@@ -40,14 +40,33 @@ TEST(WriterTest, StringsInBothForms) {
   EXPECT_EQ(Written([](Writer& w) { w.OptionalString(std::nullopt, true, false); }), "\1");
 }
 
-TEST(WriterTest, CutsStringsThatTheProtocolCantCarry) {
-  const std::string text(40000, 'x');
-  SizeCounter size;
-  size.String(text, false);
-  EXPECT_EQ(size.size(), 2u + 32767u);
-  const std::string bytes = Written([&](Writer& w) { w.String(text, false); });
-  EXPECT_EQ(bytes.size(), size.size());
-  EXPECT_EQ(Reader(bytes).String(false).size(), 32767u);
+TEST(WriterTest, FailsInsteadOfTruncatingAString) {
+  for (const bool flexible : {false, true}) {
+    Writer writer;
+    writer.Int32(1);
+    writer.Tagged(0, [&](auto& sink) { sink.String(std::string(kMaxStringBytes + 1, 'x'), flexible); });
+    const EncodedMessage failed = writer.Finish();
+    EXPECT_NE(failed.error, nullptr);
+    EXPECT_EQ(failed.size(), 0u);
+    EXPECT_TRUE(absl::IsInvalidArgument(Flatten(failed).status()));
+
+    writer.String(std::string(kMaxStringBytes, 'x'), flexible);
+    const absl::StatusOr<std::string> longest = TakeBytes(writer.Finish());
+    ASSERT_TRUE(longest.ok());
+    EXPECT_EQ(Reader(*longest).String(flexible).size(), kMaxStringBytes);
+  }
+}
+
+TEST(WriterTest, FailsIfALengthDoesNotFit) {
+  Writer writer;
+  writer.ArrayLength(size_t{1} << 31, false);
+  EXPECT_FALSE(TakeBytes(writer.Finish()).ok());
+}
+
+TEST(WriterTest, ShortensAnErrorMessageBetweenCharacters) {
+  const std::string message = std::string(kMaxStringBytes - 1, 'x') + "\xc3\xa4";
+  const std::string bytes = Written([&](Writer& w) { w.ErrorMessage(Text(message), true, true); });
+  EXPECT_EQ(Reader(bytes).String(true).size(), kMaxStringBytes - 1);
 }
 
 TEST(WriterTest, SplicesLargeBorrowedRecordsOnly) {

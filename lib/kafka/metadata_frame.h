@@ -44,11 +44,11 @@ size_t FramedSize(const Record& record, int16_t version) {
 }
 
 template <typename Record>
-std::string EncodeFramed(const Record& record, int16_t version) {
+absl::StatusOr<std::string> EncodeFramed(const Record& record, int16_t version) {
   Writer writer(FramedSize(record, version));
   WriteFrame(writer, record, version);
   Encode(record, version, writer);
-  return writer.Finish().bytes;
+  return TakeBytes(writer.Finish());
 }
 
 }  // namespace dohle::kafka

@@ -56,7 +56,8 @@ class RecordBatchBuilder {
   // Of the batch as it would be without compression.
   size_t size() const { return kBatchHeaderSize + records_bytes_; }
 
-  // The whole batch. Fails only if the codec does. The builder is spent.
+  // Returns the whole batch. Fails if the codec fails or if the records exceed 1 GiB. The builder cannot be
+  // used afterwards.
   absl::StatusOr<std::string> Build();
 
  private:

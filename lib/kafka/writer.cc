@@ -5,6 +5,13 @@
 #include "lib/base/status.h"
 
 namespace dohle::kafka {
+namespace {
+
+absl::Status EncodingFailure(const char* reason) {
+  return MakeStatus(StatusCode::kInvalidArgument, "the message cannot be encoded because {}", reason);
+}
+
+}  // namespace
 
 uint64_t EncodedMessage::size() const {
   uint64_t size = bytes.size();
@@ -16,6 +23,7 @@ uint64_t EncodedMessage::size() const {
 }
 
 absl::StatusOr<std::string> Flatten(const EncodedMessage& message) {
+  if (message.error != nullptr) return EncodingFailure(message.error);
   std::string flat;
   size_t done = 0;
   for (const Splice& splice : message.splices) {
@@ -37,10 +45,36 @@ absl::StatusOr<std::string> Flatten(const EncodedMessage& message) {
   return flat;
 }
 
+absl::StatusOr<std::string> TakeBytes(EncodedMessage message) {
+  if (message.error != nullptr) return EncodingFailure(message.error);
+  DOHLE_CHECK(message.splices.empty());
+  return std::move(message.bytes);
+}
+
+std::string BytesOrDie(absl::StatusOr<std::string> encoded) {
+  DOHLE_CHECK(encoded.ok());
+  return *std::move(encoded);
+}
+
+std::string_view ShortenErrorMessage(std::string_view message) {
+  if (message.size() <= kMaxStringBytes) return message;
+  size_t size = kMaxStringBytes;
+  while (size > 0 && (static_cast<uint8_t>(message[size]) & 0xC0u) == 0x80) --size;
+  return message.substr(0, size);
+}
+
 EncodedMessage Writer::Finish() {
   buffer_.resize(used_);
   used_ = 0;
-  return EncodedMessage{std::exchange(buffer_, {}), std::exchange(splices_, {})};
+  EncodedMessage message{std::exchange(buffer_, {}), std::exchange(splices_, {}),
+                         std::exchange(error_, nullptr)};
+  if (message.size() > uint64_t{std::numeric_limits<int32_t>::max()})
+    message.error = "it is larger than 2 GiB";
+  if (message.error != nullptr) {
+    message.bytes.clear();
+    message.splices.clear();
+  }
+  return message;
 }
 
 void Writer::Part(const Records::Part& part) {

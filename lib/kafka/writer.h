@@ -1,8 +1,12 @@
 // Writer and SizeCounter: the two sinks of the generated encoders. They take the same calls; the first writes
 // the bytes, the second only counts them, so that a size and its message can't disagree.
 //
-// Lengths are compact (KIP-482) if `flexible`. Values that a version can't carry are bent, never refused:
-// null where it is not `nullable` is written as empty, a string over 32767 bytes is cut.
+// Lengths are compact (KIP-482) if `flexible`. A value that is too long for its length field is never
+// truncated. It fails the sink instead, and Writer::Finish() then returns an error and no bytes. Encoders
+// therefore write all fields without checking, and their caller checks the result once.
+//
+// Null is written as an empty value in versions in which the field is not `nullable`. This concerns only old
+// versions of a few requests and responses. No stored record has such a field.
 #pragma once
 
 #include <bit>
@@ -25,6 +29,9 @@
 
 namespace dohle::kafka {
 
+// The longest string that the protocol can carry, in the compact form as well.
+inline constexpr size_t kMaxStringBytes = std::numeric_limits<int16_t>::max();
+
 // Bytes that go out between bytes[position - 1] and bytes[position] without having been copied.
 struct Splice {
   size_t position = 0;
@@ -34,12 +41,27 @@ struct Splice {
 struct EncodedMessage {
   std::string bytes;
   std::vector<Splice> splices;  // by position, ascending; equal positions in order
+  // If the message could not be encoded, this string literal states why, and the other fields are empty.
+  const char* error = nullptr;
 
   uint64_t size() const;  // with the splices
 };
 
-// The whole message in memory, file slices read. For tests and small messages.
+// Returns the whole message in memory, with its file slices read. Returns kInvalidArgument if the message
+// could not be encoded. Use it only for small messages.
 absl::StatusOr<std::string> Flatten(const EncodedMessage& message);
+
+// Returns the bytes of a message that has no splices, or kInvalidArgument if it could not be encoded.
+absl::StatusOr<std::string> TakeBytes(EncodedMessage message);
+
+// Returns the bytes that a checked encoder has produced, and aborts the process if the encoder has failed.
+// Use it only if all values are known to fit, because they are constants or were decoded from the same
+// format.
+std::string BytesOrDie(absl::StatusOr<std::string> encoded);
+
+// Returns the longest prefix of a human-readable message that fits into a string of the protocol and does not
+// end within a UTF-8 character.
+std::string_view ShortenErrorMessage(std::string_view message);
 
 // What both sinks derive from primitives. Derived supplies Raw(data, size), Number(T), Uvarint(uint64) and
 // Part(part).
@@ -68,13 +90,25 @@ class Sink {
   void Raw(std::string_view bytes) { self().Raw(bytes.data(), bytes.size()); }
 
   void String(std::string_view text, bool flexible) {
-    text = text.substr(0, std::numeric_limits<int16_t>::max());
+    if (text.size() > kMaxStringBytes) [[unlikely]] {
+      error_ = "a string is longer than 32767 bytes";
+      return;
+    }
     StringLength(static_cast<int32_t>(text.size()), flexible);
     Raw(text);
   }
   void OptionalString(const std::optional<Text>& text, bool flexible, bool nullable) {
     if (text.has_value()) {
       String(*text, flexible);
+    } else {
+      StringLength(nullable ? -1 : 0, flexible);
+    }
+  }
+  // Writes the error message of a response. This is the only kind of value that is shortened to fit. It may
+  // quote a name of any length from the request, and the client must still receive the error code.
+  void ErrorMessage(const std::optional<Text>& text, bool flexible, bool nullable) {
+    if (text.has_value()) {
+      String(ShortenErrorMessage(*text), flexible);
     } else {
       StringLength(nullable ? -1 : 0, flexible);
     }
@@ -111,6 +145,10 @@ class Sink {
   template <typename Write>
   void Tagged(uint32_t tag, Write&& write);
 
+ protected:
+  // States why a value could not be written. It is null if all values were written.
+  const char* error_ = nullptr;
+
  private:
   Derived& self() { return static_cast<Derived&>(*this); }
   void StringLength(int32_t length, bool flexible) {
@@ -121,7 +159,10 @@ class Sink {
     }
   }
   void Length(int64_t length, bool flexible) {
-    DOHLE_CHECK(length <= std::numeric_limits<int32_t>::max());
+    if (length > std::numeric_limits<int32_t>::max()) [[unlikely]] {
+      error_ = "a length does not fit into 31 bits";
+      return;
+    }
     if (flexible) {
       self().Uvarint(static_cast<uint32_t>(length + 1));
     } else {
@@ -160,7 +201,8 @@ class Writer : public Sink<Writer> {
   using Sink::Raw;
   size_t size() const { return used_; }  // of the buffer, without splices
 
-  // Leaves the Writer empty.
+  // Returns the message and leaves the Writer empty. The result has only an error if a value did not fit, or
+  // if the whole message is too long for the 32-bit length of a frame.
   EncodedMessage Finish();
 
   template <typename T>

@@ -70,7 +70,7 @@ StatusOr<BrokerConnection::Frame> BrokerConnection::Prepare(const AnyRequest& re
   Encode(header, header_version, writer);
   request.Write(version, writer);
   EncodedMessage message = writer.Finish();
-  if (message.splices.empty()) {
+  if (message.splices.empty() && message.error == nullptr) {
     frame.bytes = std::move(message.bytes);
   } else {
     DOHLE_ASSIGN_OR_RETURN(frame.bytes, Flatten(message));

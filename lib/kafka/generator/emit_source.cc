@@ -160,7 +160,8 @@ class SourceEmitter {
       WriteElement(sink, field, "*" + value);
       out_.Add("}");
     } else if (field.base == Base::kString) {
-      out_.Add(sink + ".OptionalString(" + value + how);
+      const bool is_error_message = message_.kind == "response" && field.name.ends_with("error_message");
+      out_.Add(sink + (is_error_message ? ".ErrorMessage(" : ".OptionalString(") + value + how);
     } else if (field.base == Base::kBytes) {
       out_.Add(sink + ".OptionalBytes(" + value + how);
     } else {

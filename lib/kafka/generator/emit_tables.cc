@@ -195,7 +195,10 @@ std::string MetadataRecordHeader(const Messages& messages) {
       "// Borrows from `value`. kUnimplemented for a type or version that we don't know, else "
       "kInvalidArgument.");
   out.Add("absl::StatusOr<MetadataRecord> DecodeMetadataRecord(std::string_view value);");
-  out.Add("// `version` must be one of the record's.");
+  out.Add("// `version` must be one of the record's. Returns kInvalidArgument if a value is too long.");
+  out.Add(
+      "absl::StatusOr<std::string> TryEncodeMetadataRecord(const MetadataRecord& record, int16_t version);");
+  out.Add("// Aborts the process if a value is too long. Use it only for values that are known to fit.");
   out.Add("std::string EncodeMetadataRecord(const MetadataRecord& record, int16_t version);");
   out.Add("size_t EncodedSize(const MetadataRecord& record, int16_t version);");
   out.Add("std::string ToString(const MetadataRecord& record);");
@@ -242,6 +245,11 @@ std::string MetadataRecordSource(const Messages& messages) {
   out.Add("}");
   out.Add("");
   out.Add("std::string EncodeMetadataRecord(const MetadataRecord& record, int16_t version) {");
+  out.Add("return BytesOrDie(TryEncodeMetadataRecord(record, version));");
+  out.Add("}");
+  out.Add("");
+  out.Add(
+      "absl::StatusOr<std::string> TryEncodeMetadataRecord(const MetadataRecord& record, int16_t version) {");
   out.Add(
       "return std::visit([version](const auto& message) { return EncodeFramed(message, version); }, "
       "record);");
