@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/coordinator/group_records.h"
+#include "broker/coordinator/shrink_table.h"
 #include "lib/base/check.h"
 
 namespace dohle::coordinator {
@@ -45,6 +45,42 @@ const std::string* Member::MetadataFor(std::string_view protocol) const {
   return nullptr;
 }
 
+// The metadata counts twice, because the group later builds its set of subscribed topics from it.
+size_t ProtocolBytes(size_t name_size, size_t metadata_size) {
+  return 160 + 3 * name_size + 2 * metadata_size;
+}
+
+size_t ProtocolBytes(const std::vector<MemberProtocol>& protocols) {
+  size_t bytes = 0;
+  for (const MemberProtocol& protocol : protocols) {
+    bytes += ProtocolBytes(protocol.name.size(), protocol.metadata.size());
+  }
+  return bytes;
+}
+
+// The factor keeps the response to ListGroups, which includes every group's protocol type, much smaller than
+// the budget.
+size_t ProtocolTypeBytes(size_t protocol_type_size) { return 5 * protocol_type_size; }
+
+size_t PendingMemberBytes(size_t group_id_size, size_t member_id_size) {
+  return 512 + group_id_size + 3 * member_id_size;
+}
+
+// The instance id of a static member is a prefix of its member id, and is covered by the factor.
+size_t MemberBytes(size_t group_id_size, size_t member_id_size, size_t client_size) {
+  return 1536 + group_id_size + 7 * member_id_size + client_size;
+}
+
+size_t Group::BytesOf(const Member& member) const {
+  return MemberBytes(id_.size(), member.id.size(), member.client_id.size() + member.client_host.size()) +
+         ProtocolBytes(member.protocols) + member.assignment.size();
+}
+
+size_t Group::member_bytes() const {
+  return joined_bytes_ + pending_bytes_ + (protocol_type_ ? ProtocolTypeBytes(protocol_type_->size()) : 0) +
+         (subscribed_topics_ ? subscribed_topics_->memory_bytes() : 0);
+}
+
 void Group::Restore(int32_t generation, std::optional<std::string> protocol_type,
                     std::optional<std::string> protocol_name, std::optional<std::string> leader,
                     int64_t state_timestamp_ms, GroupState state) {
@@ -68,10 +104,11 @@ const std::string* Group::StaticMemberId(std::string_view instance_id) const {
 
 Member& Group::AddMember(Member member, std::string_view protocol_type) {
   DOHLE_CHECK(!by_id_.contains(member.id));
-  if (members_.empty()) protocol_type_ = protocol_type;
+  if (members_.empty()) protocol_type_.emplace(protocol_type);
   if (!leader_) leader_ = member.id;
   if (member.instance_id) static_members_.insert_or_assign(*member.instance_id, member.id);
-  pending_joins_.erase(member.id);
+  RemovePendingMember(member.id);
+  joined_bytes_ += BytesOf(member);
   members_.push_back(std::move(member));
   const auto added = std::prev(members_.end());
   by_id_.emplace(added->id, added);
@@ -79,9 +116,23 @@ Member& Group::AddMember(Member member, std::string_view protocol_type) {
   return *added;
 }
 
+void Group::AddPendingMember(std::string member_id, TimerId session_timer) {
+  pending_bytes_ += PendingMemberBytes(id_.size(), member_id.size());
+  pending_joins_by_age_.emplace(session_timer, member_id);
+  pending_joins_.emplace(std::move(member_id), session_timer);
+}
+
+void Group::RemovePendingMember(std::string_view id) {
+  const auto pending = pending_joins_.find(id);
+  if (pending == pending_joins_.end()) return;
+  pending_bytes_ -= PendingMemberBytes(id_.size(), id.size());
+  pending_joins_by_age_.erase(pending->second);
+  pending_joins_.erase(pending);
+  ShrinkIfSparse(pending_joins_);
+}
+
 std::optional<Member> Group::RemoveMember(std::string_view id) {
-  if (const auto pending = pending_joins_.find(id); pending != pending_joins_.end())
-    pending_joins_.erase(pending);
+  RemovePendingMember(id);
   if (const auto pending = pending_syncs_.find(id); pending != pending_syncs_.end())
     pending_syncs_.erase(pending);
   const auto found = by_id_.find(id);
@@ -91,8 +142,11 @@ std::optional<Member> Group::RemoveMember(std::string_view id) {
   CountProtocols(*position, -1);
   if (position->awaiting_join) --awaiting_join_count_;
   if (position->instance_id) static_members_.erase(*position->instance_id);
+  joined_bytes_ -= BytesOf(*position);
   Member removed = std::move(*position);
   members_.erase(position);
+  ShrinkIfSparse(by_id_);
+  ShrinkIfSparse(static_members_);
   if (IsLeader(removed.id)) {
     leader_.reset();
     if (!members_.empty()) leader_ = members_.front().id;
@@ -106,7 +160,9 @@ Member& Group::ReplaceStaticMember(std::string_view old_id, std::string new_id) 
   const auto position = found->second;
   by_id_.erase(found);
   if (IsLeader(position->id)) leader_ = new_id;
+  joined_bytes_ -= BytesOf(*position);
   position->id = std::move(new_id);
+  joined_bytes_ += BytesOf(*position);
   if (position->awaiting_join) --awaiting_join_count_;
   position->awaiting_join.reset();
   position->awaiting_sync.reset();
@@ -119,21 +175,28 @@ Member& Group::ReplaceStaticMember(std::string_view old_id, std::string new_id) 
 
 void Group::SetProtocols(Member& member, std::vector<MemberProtocol> protocols) {
   CountProtocols(member, -1);
+  joined_bytes_ -= ProtocolBytes(member.protocols);
   member.protocols = std::move(protocols);
+  joined_bytes_ += ProtocolBytes(member.protocols);
   CountProtocols(member, 1);
 }
 
+void Group::SetAssignment(Member& member, std::string_view assignment) {
+  joined_bytes_ = joined_bytes_ - member.assignment.size() + assignment.size();
+  member.assignment = assignment;
+  member.assignment.shrink_to_fit();
+}
+
 void Group::CountProtocols(const Member& member, int change) {
-  for (size_t i = 0; i < member.protocols.size(); ++i) {
-    const std::string& name = member.protocols[i].name;
-    // A member that names a protocol twice speaks it once.
-    if (member.MetadataFor(name) != &member.protocols[i].metadata) continue;
+  for (const MemberProtocol& protocol : member.protocols) {
+    const std::string& name = protocol.name;
     if (change > 0) {
       ++protocol_counts_[name];
     } else if (const auto found = protocol_counts_.find(name); --found->second == 0) {
       protocol_counts_.erase(found);
     }
   }
+  ShrinkIfSparse(protocol_counts_);
 }
 
 void Group::AwaitJoin(Member& member, RequestId request) {
@@ -178,18 +241,16 @@ bool Group::Supports(std::string_view protocol_type, const std::vector<MemberPro
 
 std::string Group::SelectProtocol() const {
   DOHLE_CHECK(!members_.empty());
-  std::vector<std::pair<std::string_view, size_t>> votes;
+  std::vector<std::pair<std::string_view, size_t>>
+      votes;  // In the order of the first vote, which breaks ties.
+  std::map<std::string_view, size_t> vote_indexes;
   for (const Member& member : members_) {
     for (const MemberProtocol& protocol : member.protocols) {
       const auto count = protocol_counts_.find(protocol.name);
       if (count == protocol_counts_.end() || count->second != members_.size()) continue;
-      const auto vote = std::find_if(votes.begin(), votes.end(),
-                                     [&protocol](const auto& other) { return other.first == protocol.name; });
-      if (vote == votes.end()) {
-        votes.emplace_back(protocol.name, 1);
-      } else {
-        ++vote->second;
-      }
+      const auto [index, is_first] = vote_indexes.try_emplace(protocol.name, votes.size());
+      if (is_first) votes.emplace_back(protocol.name, 0);
+      ++votes[index->second].second;
       break;
     }
   }
@@ -227,20 +288,20 @@ void Group::TransitionTo(GroupState state, int64_t now_ms) {
 void Group::ComputeSubscriptions() {
   subscribed_topics_.reset();
   if (!UsesConsumerProtocol()) return;
-  std::set<std::string, std::less<>> topics;
+  SubscriptionParser parser;
   if (!members_.empty()) {
     if (!protocol_name_) return;
     for (const Member& member : members_) {
       const std::string* metadata = member.MetadataFor(*protocol_name_);
-      if (metadata == nullptr || !AddSubscribedTopics(*metadata, &topics)) return;
+      if (metadata == nullptr || !parser.AddSubscription(*metadata)) return;
     }
   }
-  subscribed_topics_ = std::move(topics);
+  subscribed_topics_.emplace(parser.TakeTopics());
 }
 
 bool Group::IsSubscribedTo(std::string_view topic) const {
   if (!subscribed_topics_) return UsesConsumerProtocol();
-  return subscribed_topics_->find(topic) != subscribed_topics_->end();
+  return subscribed_topics_->Contains(topic);
 }
 
 }  // namespace dohle::coordinator

@@ -4,12 +4,15 @@
 
 #include <cstdint>
 #include <list>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "broker/coordinator/group_budget.h"
+#include "broker/coordinator/subscribed_topics.h"
 #include "broker/coordinator/timer_queue.h"
 #include "lib/base/string_map.h"
 #include "lib/kafka/error_code.h"
@@ -41,8 +44,8 @@ struct Member {
   std::string client_host;
   int32_t rebalance_timeout_ms = 0;
   int32_t session_timeout_ms = 0;
-  std::vector<MemberProtocol> protocols;  // in the member's order of preference
-  std::string assignment;
+  std::vector<MemberProtocol> protocols;  // In the member's order of preference. The names are distinct.
+  std::string assignment;                 // Change it only through Group::SetAssignment().
 
   bool is_new = false;  // has not got its first JoinGroup answer yet
   std::optional<RequestId> awaiting_join;
@@ -56,6 +59,16 @@ struct Member {
     return !is_new && (awaiting_join.has_value() || awaiting_sync.has_value());
   }
 };
+
+// These functions estimate memory for the budget. The arguments are the lengths of strings in bytes. The
+// estimates include the copies that indexes and timers hold.
+size_t ProtocolBytes(size_t name_size, size_t metadata_size);
+size_t ProtocolBytes(const std::vector<MemberProtocol>& protocols);
+size_t ProtocolTypeBytes(size_t protocol_type_size);
+size_t PendingMemberBytes(size_t group_id_size, size_t member_id_size);
+// Includes a waiting request, but not the protocols and the assignment. `client_size` is the sum of the
+// lengths of the client id and the client host.
+size_t MemberBytes(size_t group_id_size, size_t member_id_size, size_t client_size);
 
 class Group {
  public:
@@ -96,6 +109,7 @@ class Group {
   // answers them.
   Member& ReplaceStaticMember(std::string_view old_id, std::string new_id);
   void SetProtocols(Member& member, std::vector<MemberProtocol> protocols);
+  void SetAssignment(Member& member, std::string_view assignment);
   void AwaitJoin(Member& member, RequestId request);
   // The waiting JoinGroup, which no longer waits.
   std::optional<RequestId> TakeAwaitingJoin(Member& member);
@@ -106,8 +120,10 @@ class Group {
                                   std::optional<std::string_view> instance_id) const;
 
   // Members that were told their id and have yet to come back with it (KIP-394), with their session timers.
-  StringMap<TimerId>& pending_joins() { return pending_joins_; }
   const StringMap<TimerId>& pending_joins() const { return pending_joins_; }
+  // The same members, ordered from the oldest to the newest.
+  const std::map<TimerId, std::string>& pending_joins_by_age() const { return pending_joins_by_age_; }
+  void AddPendingMember(std::string member_id, TimerId session_timer);
   // Members that have yet to send SyncGroup in this generation.
   StringSet& pending_syncs() { return pending_syncs_; }
 
@@ -127,11 +143,17 @@ class Group {
 
   // Topics that the members subscribe to, if they speak the consumer protocol.
   void ComputeSubscriptions();
-  const std::optional<std::set<std::string, std::less<>>>& subscribed_topics() const {
-    return subscribed_topics_;
-  }
+  // Returns false if the members use another protocol, or if their subscriptions are malformed or too long.
+  bool KnowsSubscriptions() const { return subscribed_topics_.has_value(); }
   // When we can't know, a group that uses the consumer protocol counts as subscribed.
   bool IsSubscribedTo(std::string_view topic) const;
+
+  // Returns the estimated memory of the members and pending members, with their protocols and assignments.
+  size_t member_bytes() const;
+  // Returns the part of member_bytes() that the pending members use.
+  size_t pending_bytes() const { return pending_bytes_; }
+
+  GroupReservation reservation;  // GroupAdmission maintains it.
 
   bool new_member_added = false;  // while a new group waits for members: extends that wait
   TimerId join_timer = kNoTimer;
@@ -142,6 +164,8 @@ class Group {
 
  private:
   void CountProtocols(const Member& member, int change);
+  void RemovePendingMember(std::string_view id);
+  size_t BytesOf(const Member& member) const;
 
   std::string id_;
   GroupState state_ = GroupState::kEmpty;
@@ -156,10 +180,13 @@ class Group {
   StringMap<std::list<Member>::iterator> by_id_;
   StringMap<std::string> static_members_;  // instance id -> member id
   StringMap<TimerId> pending_joins_;
+  std::map<TimerId, std::string> pending_joins_by_age_;
   StringSet pending_syncs_;
   StringMap<size_t> protocol_counts_;  // members that speak it
   size_t awaiting_join_count_ = 0;
-  std::optional<std::set<std::string, std::less<>>> subscribed_topics_;
+  std::optional<TopicSet> subscribed_topics_;
+  size_t joined_bytes_ = 0;  // The sum of BytesOf() over `members_`.
+  size_t pending_bytes_ = 0;
 };
 
 }  // namespace dohle::coordinator

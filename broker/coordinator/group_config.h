@@ -1,6 +1,7 @@
 // The broker properties that rule consumer groups, with Kafka's defaults (GroupCoordinatorConfig of 4.3.1).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 #include "lib/kafka/compression.h"
@@ -22,6 +23,13 @@ struct GroupConfig {
   int32_t group_max_size = INT32_MAX;                  // group.max.size
   // How long a new member may wait in JoinGroup before it is taken for gone; no property in Kafka either.
   int32_t new_member_join_timeout_ms = 5 * 60 * 1000;
+
+  // The following limits on memory have no counterpart in Kafka and no configuration key. They apply to new
+  // state only. State that is loaded from the log is always accepted.
+  size_t max_bytes = size_t{1} << 30;                    // For all groups of the broker.
+  size_t max_bytes_per_address = size_t{512} << 20;      // For the state that one client address has added.
+  size_t max_member_bytes_per_group = size_t{64} << 20;  // For members, subscriptions and assignments.
+  size_t max_offset_bytes_per_group = size_t{64} << 20;  // For committed offsets and their metadata.
 };
 
 }  // namespace dohle::coordinator

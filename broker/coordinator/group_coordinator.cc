@@ -2,10 +2,15 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 #include <utility>
 
+#include "absl/container/flat_hash_set.h"
+#include "broker/coordinator/group_limits.h"
 #include "broker/coordinator/shard_driver.h"
 #include "lib/base/check.h"
+#include "lib/env/sleep.h"
+#include "lib/env/yield.h"
 #include "lib/kafka/group_partition.h"
 
 namespace dohle::coordinator {
@@ -13,7 +18,44 @@ namespace {
 
 using kafka::ErrorCode;
 
-constexpr size_t kGroupsAVisit = 64;  // that are shown before the lane is left for others
+// Handling a group or an offset counts as this much work towards kMaxBytesPerTurn, in addition to its
+// strings.
+constexpr size_t kWorkBytesPerGroup = 1024;
+constexpr size_t kWorkBytesPerOffset = 256;
+constexpr size_t kMaxDeletedGroupsPerTurn = 1000;
+
+using GroupsByPartition = std::map<PartitionIndex, std::vector<std::string_view>>;
+
+// Sorts the distinct ids by the partition of __consumer_offsets that stores them, and otherwise keeps their
+// order.
+env::Task<GroupsByPartition> DistinctByPartition(std::vector<std::string_view> group_ids,
+                                                 int32_t partitions) {
+  GroupsByPartition by_partition;
+  absl::flat_hash_set<kafka::Text> seen;
+  env::Pace pace(kMaxBytesPerTurn);
+  for (const std::string_view id : group_ids) {
+    if (seen.insert(kafka::Text(id)).second)
+      by_partition[kafka::PartitionForGroup(id, partitions)].push_back(id);
+    if (pace.IsPauseDue(kWorkBytesPerGroup + id.size())) co_await env::Yield();
+  }
+  co_return by_partition;
+}
+
+// Estimates the memory of the members' descriptions.
+size_t DescribedMemberBytes(const kafka::DescribeGroupsResponse::DescribedGroup& group) {
+  size_t bytes = 0;
+  for (const auto& member : group.members) {
+    bytes += sizeof(member) + 2 * member.member_id.size() + member.client_id.size() +
+             member.member_metadata.size() + member.member_assignment.size();
+  }
+  return bytes;
+}
+
+void AddDescribeError(std::string_view group_id, ErrorCode error, kafka::DescribeGroupsResponse* response) {
+  auto& described = response->groups.emplace_back();
+  described.group_id = Own(group_id);
+  described.error_code = Code(error);
+}
 
 // The response within an answer; `otherwise` with the error if there is none.
 template <typename R>
@@ -29,7 +71,9 @@ R Unwrap(ShardDriver::Answer answer, R otherwise) {
 }  // namespace
 
 GroupCoordinator::GroupCoordinator(const GroupConfig& config, Parts parts)
-    : config_(config), parts_(std::move(parts)) {
+    : config_(config),
+      parts_(std::move(parts)),
+      budget_(std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)) {
   DOHLE_CHECK(!parts_.executors.empty());
   OnTopicFound(config_.offsets_topic_num_partitions);
 }
@@ -42,8 +86,8 @@ void GroupCoordinator::OnTopicFound(int32_t partitions) {
   DOHLE_CHECK(partitions > 0);
   for (auto i = static_cast<int32_t>(drivers_.size()); i < partitions; ++i) {
     env::Executor& executor = *parts_.executors[static_cast<size_t>(i) % parts_.executors.size()];
-    ShardDriver::Parts shard_parts{parts_.clock, parts_.random, parts_.blocking_pool,
-                                   parts_.log,   parts_.topics, executor};
+    ShardDriver::Parts shard_parts{
+        parts_.clock, parts_.random, parts_.blocking_pool, parts_.log, parts_.topics, executor, budget_};
     drivers_.push_back(std::make_shared<ShardDriver>(PartitionIndex(i), config_, shard_parts));
   }
   auto shards = std::make_shared<Shards>();
@@ -73,10 +117,18 @@ namespace {
 
 env::Task<void> DeleteTopics(std::shared_ptr<ShardDriver> shard,
                              std::shared_ptr<const std::vector<DeletedTopic>> topics) {
-  ShardDriver::Operation operation = [topics](GroupShard& groups, RequestId, Instant now) {
-    return groups.OnTopicsDeleted(*topics, now);
-  };
-  co_await shard->Tell(std::move(operation));
+  // The turns suffice for more offsets than the budget admits. They are limited because a failed write
+  // restores its offsets, and the next turn then finds them again.
+  constexpr int kMaxTurns = 1000;
+  for (int turn = 0; turn < kMaxTurns; ++turn) {
+    bool finished = true;
+    ShardDriver::Operation operation = [&topics, &finished](GroupShard& groups, RequestId, Instant now) {
+      return groups.OnTopicsDeleted(*topics, now, &finished);
+    };
+    co_await shard->Tell(std::move(operation));
+    if (finished) break;
+    co_await env::Sleep(absl::Milliseconds(50));
+  }
 }
 
 }  // namespace
@@ -101,6 +153,13 @@ env::Task<void> GroupCoordinator::OnTransactionEnded(PartitionIndex partition, P
   co_await shard->Tell(std::move(operation));
 }
 
+CoordinatorStats GroupCoordinator::Stats() const {
+  CoordinatorStats stats{budget_->used_bytes(), budget_->max_bytes(), budget_->refusals()};
+  const std::shared_ptr<const Shards> all = shards();
+  for (const ShardDriver* shard : *all) stats.unreadable_records += shard->unreadable_records();
+  return stats;
+}
+
 PartitionIndex GroupCoordinator::PartitionFor(std::string_view group_id) const {
   return kafka::PartitionForGroup(group_id, partition_count());
 }
@@ -120,6 +179,9 @@ env::Task<kafka::JoinGroupResponse> GroupCoordinator::JoinGroup(RequestOrigin or
       request.session_timeout_ms > config_.group_max_session_timeout_ms) {
     co_return JoinError(request.member_id, ErrorCode::kInvalidSessionTimeout);
   }
+  if (request.protocols.size() > kMaxGroupRequestElements) {
+    co_return JoinError(request.member_id, ErrorCode::kInvalidRequest);
+  }
   ShardDriver::Operation operation = [&, version](GroupShard& shard, RequestId id, Instant now) {
     Effects effects = shard.Join({id, version, origin.client_id, origin.client_host}, request, now);
     if (on_consumed) on_consumed();
@@ -131,14 +193,16 @@ env::Task<kafka::JoinGroupResponse> GroupCoordinator::JoinGroup(RequestOrigin or
 
 env::Task<kafka::SyncGroupResponse> GroupCoordinator::SyncGroup(const kafka::SyncGroupRequest& request,
                                                                 int16_t version,
-                                                                std::function<void()> on_consumed) {
+                                                                std::function<void()> on_consumed,
+                                                                RequestOrigin origin) {
   // KIP-559: from version 5 on a member says what it takes its group for.
   if (version >= 5 && (!request.protocol_type || !request.protocol_name)) {
     co_return SyncError(ErrorCode::kInconsistentGroupProtocol);
   }
   if (request.group_id.empty()) co_return SyncError(ErrorCode::kInvalidGroupId);
+  if (request.assignments.size() > kMaxGroupRequestElements) co_return SyncError(ErrorCode::kInvalidRequest);
   ShardDriver::Operation operation = [&, version](GroupShard& shard, RequestId id, Instant now) {
-    Effects effects = shard.Sync({id, version, {}, {}}, request, now);
+    Effects effects = shard.Sync({id, version, origin.client_id, origin.client_host}, request, now);
     if (on_consumed) on_consumed();
     return effects;
   };
@@ -169,6 +233,10 @@ env::Task<kafka::LeaveGroupResponse> GroupCoordinator::LeaveGroup(const kafka::L
     response.error_code = Code(ErrorCode::kInvalidGroupId);
     co_return response;
   }
+  if (request.members.size() > kMaxGroupRequestElements) {
+    response.error_code = Code(ErrorCode::kInvalidRequest);
+    co_return response;
+  }
   // Before version 3 a member could only leave by itself.
   kafka::LeaveGroupRequest of_one;
   if (version < 3) {
@@ -191,32 +259,52 @@ env::Task<kafka::LeaveGroupResponse> GroupCoordinator::LeaveGroup(const kafka::L
 env::Task<kafka::DescribeGroupsResponse> GroupCoordinator::DescribeGroups(
     std::vector<std::string_view> group_ids, int16_t version) {
   kafka::DescribeGroupsResponse response;
-  std::map<PartitionIndex, std::vector<std::string_view>> by_partition;
-  for (const std::string_view id : group_ids) by_partition[PartitionFor(id)].push_back(id);
-  for (const auto& [partition, ids] : by_partition) {
-    absl::AnyInvocable<void(const GroupShard&)> look = [&response, &asked = ids,
-                                                        version](const GroupShard& shard) {
-      for (const std::string_view id : asked) response.groups.push_back(shard.Describe(id, version));
-    };
-    const ErrorCode error = co_await ShardFor(ids.front()).Look(std::move(look));
-    if (error == ErrorCode::kNone) continue;
-    for (const std::string_view id : ids) {
-      auto& described = response.groups.emplace_back();
-      described.group_id = Own(id);
-      described.error_code = Code(error);
+  if (group_ids.size() > kMaxGroupRequestElements) {
+    AddDescribeError(group_ids.front(), ErrorCode::kInvalidRequest, &response);
+    co_return response;
+  }
+  const GroupsByPartition by_partition =
+      co_await DistinctByPartition(std::move(group_ids), partition_count());
+  size_t member_bytes = 0;
+  for (const auto& entry : by_partition) {
+    const std::vector<std::string_view>& ids = entry.second;
+    size_t next = 0;
+    ErrorCode error = ErrorCode::kNone;
+    while (next < ids.size() && error == ErrorCode::kNone && member_bytes < kMaxGroupResponseBytes) {
+      if (next > 0) co_await env::Yield();
+      absl::AnyInvocable<void(const GroupShard&)> describe = [&](const GroupShard& shard) {
+        for (size_t work_bytes = 0; next < ids.size() && work_bytes < kMaxBytesPerTurn; ++next) {
+          response.groups.push_back(shard.Describe(ids[next], version));
+          const size_t bytes = DescribedMemberBytes(response.groups.back());
+          member_bytes += bytes;
+          work_bytes += kWorkBytesPerGroup + bytes;
+        }
+      };
+      error = co_await ShardFor(ids.front()).Look(std::move(describe));
     }
+    if (error == ErrorCode::kNone) error = ErrorCode::kCoordinatorLoadInProgress;
+    for (; next < ids.size(); ++next) AddDescribeError(ids[next], error, &response);
   }
   co_return response;
 }
 
 env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::ListGroupsRequest& request) {
   kafka::ListGroupsResponse response;
+  if (request.states_filter.size() + request.types_filter.size() > kMaxGroupRequestElements) {
+    response.error_code = Code(ErrorCode::kInvalidRequest);
+    co_return response;
+  }
+  const GroupFilter filter(request);
   const std::shared_ptr<const Shards> all = shards();
+  env::Pace pace(kMaxBytesPerTurn);
   for (ShardDriver* shard : *all) {
-    absl::AnyInvocable<void(const GroupShard&)> look = [&response, &request](const GroupShard& groups) {
-      groups.List(request, &response.groups);
+    size_t group_count = 0;
+    absl::AnyInvocable<void(const GroupShard&)> look = [&](const GroupShard& groups) {
+      groups.List(filter, &response.groups);
+      group_count = groups.group_count();
     };
     const ErrorCode error = co_await shard->Look(std::move(look));
+    if (pace.IsPauseDue(group_count * kWorkBytesPerGroup)) co_await env::Yield();
     if (error == ErrorCode::kNone || error == ErrorCode::kNotCoordinator) continue;
     response.groups.clear();
     response.error_code = Code(error);
@@ -228,20 +316,31 @@ env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::L
 env::Task<kafka::DeleteGroupsResponse> GroupCoordinator::DeleteGroups(
     std::vector<std::string_view> group_ids) {
   kafka::DeleteGroupsResponse response;
-  std::map<PartitionIndex, std::vector<std::string_view>> by_partition;
-  for (const std::string_view id : group_ids) {
-    std::vector<std::string_view>& ids = by_partition[PartitionFor(id)];
-    if (std::find(ids.begin(), ids.end(), id) == ids.end()) ids.push_back(id);
+  if (group_ids.size() > kMaxGroupRequestElements) {
+    response.results.emplace_back().group_id = Own(group_ids.front());
+    response.results.back().error_code = Code(ErrorCode::kInvalidRequest);
+    co_return response;
   }
-  for (const auto& [partition, ids] : by_partition) {
-    ShardDriver::Operation operation = [&asked = ids](GroupShard& shard, RequestId id, Instant now) {
-      return shard.DeleteGroups({id, 0, {}, {}}, asked, now);
-    };
-    ShardDriver::Answer answer = co_await ShardFor(ids.front()).AskToWrite(std::move(operation));
-    kafka::DeleteGroupsResponse failed;
-    for (const std::string_view id : ids) failed.results.emplace_back().group_id = Own(id);
-    kafka::DeleteGroupsResponse part = Unwrap(std::move(answer), std::move(failed));
-    std::move(part.results.begin(), part.results.end(), std::back_inserter(response.results));
+  const GroupsByPartition by_partition =
+      co_await DistinctByPartition(std::move(group_ids), partition_count());
+  for (const auto& entry : by_partition) {
+    const std::span<const std::string_view> all_ids = entry.second;
+    for (size_t next = 0; next < all_ids.size();) {
+      if (next > 0) co_await env::Yield();
+      const auto turn = all_ids.subspan(next, std::min(all_ids.size() - next, kMaxDeletedGroupsPerTurn));
+      const std::vector<std::string_view> ids(turn.begin(), turn.end());
+      ShardDriver::Operation operation = [&ids](GroupShard& shard, RequestId id, Instant now) {
+        return shard.DeleteGroups({id, 0, {}, {}}, ids, now);
+      };
+      ShardDriver::Answer answer = co_await ShardFor(ids.front()).AskToWrite(std::move(operation));
+      kafka::DeleteGroupsResponse failed;
+      if (answer.error != ErrorCode::kNone) {
+        for (const std::string_view id : ids) failed.results.emplace_back().group_id = Own(id);
+      }
+      kafka::DeleteGroupsResponse part = Unwrap(std::move(answer), std::move(failed));
+      next += part.results.size();
+      std::move(part.results.begin(), part.results.end(), std::back_inserter(response.results));
+    }
   }
   co_return response;
 }
@@ -253,17 +352,19 @@ env::Task<void> GroupCoordinator::VisitGroups(GroupVisitor visitor) {
     absl::AnyInvocable<void(const GroupShard&)> list = [&ids](const GroupShard& groups) {
       ids = groups.GroupIds();
     };
-    if (co_await shard->Look(std::move(list)) != ErrorCode::kNone) continue;
-    for (size_t from = 0; from < ids.size(); from += kGroupsAVisit) {
-      const size_t to = std::min(from + kGroupsAVisit, ids.size());
-      absl::AnyInvocable<void(const GroupShard&)> visit = [&ids, &visitor, &shard = shard, from,
-                                                           to](const GroupShard& groups) {
-        for (size_t i = from; i < to; ++i) {
-          groups.Visit(ids[i],
-                       [&visitor, &shard](const GroupView& view) { visitor(shard->partition(), view); });
+    ErrorCode error = co_await shard->Look(std::move(list));
+    for (size_t next = 0; next < ids.size() && error == ErrorCode::kNone;) {
+      absl::AnyInvocable<void(const GroupShard&)> visit = [&](const GroupShard& groups) {
+        for (size_t work_bytes = 0; next < ids.size() && work_bytes < kMaxBytesPerTurn; ++next) {
+          groups.Visit(ids[next], [&](const GroupView& view) {
+            visitor(shard->partition(), view);
+            work_bytes +=
+                kWorkBytesPerGroup + view.group.member_bytes() + view.offsets.size() * kWorkBytesPerOffset;
+          });
         }
       };
-      if (co_await shard->Look(std::move(visit)) != ErrorCode::kNone) break;
+      error = co_await shard->Look(std::move(visit));
+      co_await env::Yield();
     }
   }
 }

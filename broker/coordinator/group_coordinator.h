@@ -50,6 +50,7 @@ struct SyncGroupResponse;
 
 namespace dohle::coordinator {
 
+class GroupBudget;
 class PartitionLog;
 class ShardDriver;
 class TopicLookup;
@@ -59,6 +60,14 @@ struct GroupView;
 struct RequestOrigin {
   std::string_view client_id;    // empty if the request has none
   std::string_view client_host;  // "/127.0.0.1": the address as Java prints it
+};
+
+// A snapshot of the coordinator's counters for metrics.
+struct CoordinatorStats {
+  size_t memory_bytes = 0;  // The memory that all groups have reserved.
+  size_t memory_limit_bytes = 0;
+  uint64_t memory_refusals = 0;     // The number of additions that a memory limit has refused.
+  uint64_t unreadable_records = 0;  // The number of records that were skipped while shards were loaded.
 };
 
 // Whether topics may be read (or described) by whoever asks. Empty: all of them.
@@ -103,26 +112,33 @@ class GroupCoordinator {
   env::Task<kafka::JoinGroupResponse> JoinGroup(RequestOrigin origin, const kafka::JoinGroupRequest& request,
                                                 int16_t version, std::function<void()> on_consumed = nullptr);
   env::Task<kafka::SyncGroupResponse> SyncGroup(const kafka::SyncGroupRequest& request, int16_t version,
-                                                std::function<void()> on_consumed = nullptr);
+                                                std::function<void()> on_consumed = nullptr,
+                                                RequestOrigin origin = {});
   env::Task<kafka::HeartbeatResponse> Heartbeat(const kafka::HeartbeatRequest& request, int16_t version);
   env::Task<kafka::LeaveGroupResponse> LeaveGroup(const kafka::LeaveGroupRequest& request, int16_t version);
   env::Task<kafka::OffsetCommitResponse> OffsetCommit(const kafka::OffsetCommitRequest& request,
-                                                      int16_t version, TopicFilter may_read);
+                                                      int16_t version, TopicFilter may_read,
+                                                      RequestOrigin origin = {});
+  // A group, topic or partition that the request repeats appears in the response only once.
   // `may_describe_group`: groups that it refuses are answered with GROUP_AUTHORIZATION_FAILED.
   env::Task<kafka::OffsetFetchResponse> OffsetFetch(const kafka::OffsetFetchRequest& request, int16_t version,
                                                     TopicFilter may_describe_group, TopicFilter may_describe);
   env::Task<kafka::OffsetDeleteResponse> OffsetDelete(const kafka::OffsetDeleteRequest& request,
                                                       TopicFilter may_read);
-  // Without authorized_operations, which the caller fills in. Answers in no order.
+  // Without authorized_operations, which the caller fills in. Answers in no order, and once for each distinct
+  // group.
   env::Task<kafka::DescribeGroupsResponse> DescribeGroups(std::vector<std::string_view> group_ids,
                                                           int16_t version);
   env::Task<kafka::ListGroupsResponse> ListGroups(const kafka::ListGroupsRequest& request);
   env::Task<kafka::DeleteGroupsResponse> DeleteGroups(std::vector<std::string_view> group_ids);
 
-  // For metrics: shows every group of every shard that is loaded, also empty ones. Enters each lane for some
-  // groups at a time, so that nobody waits long; the visitor runs inside and must only take notes.
+  // Calls `visitor` for every group of every loaded shard, including empty groups. The visitor runs in the
+  // shard's lane and should only copy data. The task regularly leaves the lane and yields its executor.
   using GroupVisitor = std::function<void(PartitionIndex partition, const GroupView& group)>;
   env::Task<void> VisitGroups(GroupVisitor visitor);
+
+  // Any thread may call this.
+  CoordinatorStats Stats() const;
 
   int32_t partition_count() const { return static_cast<int32_t>(shards()->size()); }
 
@@ -135,6 +151,7 @@ class GroupCoordinator {
 
   const GroupConfig config_;
   Parts parts_;
+  const std::shared_ptr<GroupBudget> budget_;
   // All that there ever were: requests may be under way in one that isn't in `shards_` any more.
   std::vector<std::shared_ptr<ShardDriver>> drivers_;
   std::atomic<std::shared_ptr<const Shards>> shards_;

@@ -3,9 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "broker/coordinator/group_coordinator.h"
+#include "broker/coordinator/group_limits.h"
 #include "broker/coordinator/group_offsets.h"
 #include "broker/coordinator/shard_driver.h"
+#include "lib/env/yield.h"
 #include "lib/kafka/growth_announcement.h"
 
 namespace dohle::coordinator {
@@ -21,37 +25,71 @@ constexpr int16_t kFirstFetchWithGroupError = 2;
 
 bool Allowed(const TopicFilter& filter, std::string_view name) { return !filter || filter(name); }
 
-// The topic's entry of a response, in the order in which topics are first mentioned.
-template <typename Topics>
-auto& EntryFor(Topics& topics, std::string_view name) {
-  const auto found = std::find_if(topics.begin(), topics.end(),
-                                  [name](const auto& topic) { return topic.name.view() == name; });
-  if (found != topics.end()) return *found;
-  auto& added = topics.emplace_back();
-  added.name = Own(name);
-  return added;
-}
+// A loop over a request yields its executor after this many elements.
+constexpr size_t kElementsPerTurn = 4096;
 
-CommitTopic& CommitEntryFor(kafka::OffsetCommitResponse& response, std::string_view name, const Uuid& id,
+// Gives each topic one entry in a response, in the order in which the topics are first mentioned.
+template <typename Topic>
+class TopicEntries {
+ public:
+  // `entries` must be empty and must outlive this object.
+  explicit TopicEntries(std::vector<Topic>* entries) : entries_(*entries) {}
+
+  // Returns the entry for the pair of `name` and `id`, and adds it if it is missing.
+  Topic& Get(std::string_view name, const Uuid& id = Uuid()) {
+    const auto found = indexes_.find(std::pair(kafka::Text(name), id));
+    if (found != indexes_.end()) return entries_[found->second];
+    Topic& added = entries_.emplace_back();
+    added.name = Own(name);
+    // The key borrows the bytes of the name, which do not move when the vector grows.
+    indexes_.emplace(std::pair(kafka::Text(added.name.view()), id), entries_.size() - 1);
+    return added;
+  }
+
+ private:
+  std::vector<Topic>& entries_;
+  absl::flat_hash_map<std::pair<kafka::Text, Uuid>, size_t> indexes_;
+};
+
+CommitTopic& CommitEntryFor(TopicEntries<CommitTopic>& entries, std::string_view name, const Uuid& id,
                             bool by_id) {
-  if (!by_id) {
-    CommitTopic& topic = EntryFor(response.topics, name);
-    topic.topic_id = id;
-    return topic;
-  }
-  for (CommitTopic& topic : response.topics) {
-    if (topic.topic_id == id) return topic;
-  }
-  CommitTopic& added = response.topics.emplace_back();
-  added.name = Own(name);
-  added.topic_id = id;
-  return added;
+  CommitTopic& topic = entries.Get(name, by_id ? id : Uuid());
+  topic.topic_id = id;
+  return topic;
 }
 
-// What of a commit can go to the shard; `rejected` gets the rest.
-kafka::OffsetCommitRequest CheckCommit(const kafka::OffsetCommitRequest& request, int16_t version,
-                                       const TopicLookup& topics, const TopicFilter& may_read,
-                                       kafka::OffsetCommitResponse* rejected) {
+// Counts the topics and partitions of an OffsetCommit or OffsetDelete request.
+template <typename Request>
+size_t CountElements(const Request& request) {
+  size_t count = request.topics.size();
+  for (const auto& topic : request.topics) count += topic.partitions.size();
+  return count;
+}
+
+template <typename Topics>
+size_t CountFetchElements(const std::optional<Topics>& topics) {
+  if (!topics) return 0;
+  size_t count = topics->size();
+  for (const auto& topic : *topics) count += topic.partition_indexes.size();
+  return count;
+}
+
+kafka::OffsetCommitResponse RefuseOversizedCommit(const kafka::OffsetCommitRequest& request) {
+  kafka::OffsetCommitResponse response;
+  const auto first =
+      std::ranges::find_if(request.topics, [](const auto& topic) { return !topic.partitions.empty(); });
+  if (first == request.topics.end()) return response;
+  CommitTopic& refused = response.topics.emplace_back();
+  refused.name = Own(first->name);
+  refused.topic_id = first->topic_id;
+  refused.partitions.push_back({first->partitions.front().partition_index, Code(ErrorCode::kInvalidRequest)});
+  return response;
+}
+
+// Returns the part of a commit that can go to the shard, and adds the errors for the rest to `rejected`.
+env::Task<kafka::OffsetCommitRequest> CheckCommit(const kafka::OffsetCommitRequest& request, int16_t version,
+                                                  const TopicLookup& topics, const TopicFilter& may_read,
+                                                  TopicEntries<CommitTopic>* rejected) {
   const bool by_id = version >= kFirstCommitWithTopicIds;
   const bool announcement = kafka::IsGrowthGroup(request.group_id);
   kafka::OffsetCommitRequest accepted;
@@ -60,7 +98,9 @@ kafka::OffsetCommitRequest CheckCommit(const kafka::OffsetCommitRequest& request
   accepted.member_id = request.member_id;
   accepted.group_instance_id = request.group_instance_id;
   accepted.retention_time_ms = request.retention_time_ms;
+  env::Pace pace(kElementsPerTurn);
   for (const auto& topic : request.topics) {
+    if (pace.IsPauseDue(1 + topic.partitions.size())) co_await env::Yield();
     std::string name(topic.name.view());
     if (by_id) name = topics.NameOf(topic.topic_id).value_or("");
     const std::optional<TopicLookup::Topic> found = name.empty() ? std::nullopt : topics.Find(name);
@@ -74,6 +114,7 @@ kafka::OffsetCommitRequest CheckCommit(const kafka::OffsetCommitRequest& request
       error = announcement ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
     }
     kafka::OffsetCommitRequest::OffsetCommitRequestTopic good;
+    CommitTopic* refused = nullptr;  // Looked up once, because the name can be long.
     for (const auto& partition : topic.partitions) {
       const bool exists =
           found && partition.partition_index >= 0 && partition.partition_index < found->partition_count;
@@ -82,7 +123,8 @@ kafka::OffsetCommitRequest CheckCommit(const kafka::OffsetCommitRequest& request
         good.partitions.push_back(partition);
         continue;
       }
-      auto& result = CommitEntryFor(*rejected, name, id, by_id).partitions.emplace_back();
+      if (refused == nullptr) refused = &CommitEntryFor(*rejected, name, id, by_id);
+      auto& result = refused->partitions.emplace_back();
       result.partition_index = partition.partition_index;
       result.error_code = Code(error == ErrorCode::kNone ? ErrorCode::kUnknownTopicOrPartition : error);
     }
@@ -91,7 +133,7 @@ kafka::OffsetCommitRequest CheckCommit(const kafka::OffsetCommitRequest& request
     good.topic_id = id;
     accepted.topics.push_back(std::move(good));
   }
-  return accepted;
+  co_return accepted;
 }
 
 FetchedGroup GroupFailed(const FetchGroupRequest& request, ErrorCode error, int16_t version) {
@@ -130,6 +172,67 @@ std::vector<FetchGroupRequest> ToGroups(const kafka::OffsetFetchRequest& request
     converted.partition_indexes = topic.partition_indexes;
   }
   return groups;
+}
+
+kafka::OffsetFetchResponse RefuseOversizedFetch(const kafka::OffsetFetchRequest& request, int16_t version) {
+  kafka::OffsetFetchResponse response;
+  response.error_code = Code(ErrorCode::kInvalidRequest);
+  if (version >= kFirstFetchOfManyGroups) {
+    response.groups.push_back(GroupFailed(request.groups.front(), ErrorCode::kInvalidRequest, version));
+  } else if (version < kFirstFetchWithGroupError && !request.topics->front().partition_indexes.empty()) {
+    response.topics.emplace_back().name = Own(request.topics->front().name);
+    auto& partition = response.topics.back().partitions.emplace_back();
+    partition.partition_index = request.topics->front().partition_indexes.front();
+    partition.committed_offset = -1;
+    partition.error_code = response.error_code;
+  }
+  return response;
+}
+
+// Merges the entries of the same topic and removes repeated partitions. The order is otherwise unchanged.
+void RemoveRepeatedPartitions(std::vector<kafka::OffsetFetchRequest::OffsetFetchRequestTopics>& topics) {
+  std::vector<kafka::OffsetFetchRequest::OffsetFetchRequestTopics> distinct;
+  TopicEntries entries(&distinct);
+  absl::flat_hash_set<std::pair<ptrdiff_t, int32_t>> seen;
+  for (const auto& topic : topics) {
+    auto& entry = entries.Get(topic.name, topic.topic_id);
+    entry.topic_id = topic.topic_id;
+    for (const int32_t partition : topic.partition_indexes) {
+      if (seen.emplace(&entry - distinct.data(), partition).second)
+        entry.partition_indexes.push_back(partition);
+    }
+  }
+  topics = std::move(distinct);
+}
+
+// Merges the entries of the same group. An entry for all topics stays separate from an entry that lists
+// topics.
+std::vector<FetchGroupRequest> MergeRepeatedGroups(std::vector<FetchGroupRequest> groups) {
+  if (groups.size() <= 1) return groups;
+  std::vector<FetchGroupRequest> merged;
+  absl::flat_hash_map<std::pair<kafka::Text, bool>, size_t> indexes;
+  for (FetchGroupRequest& group : groups) {
+    const auto [index, is_first] =
+        indexes.try_emplace(std::pair(group.group_id, !group.topics), merged.size());
+    if (is_first) {
+      merged.push_back(std::move(group));
+    } else if (group.topics) {
+      std::move(group.topics->begin(), group.topics->end(),
+                std::back_inserter(*merged[index->second].topics));
+    }
+  }
+  return merged;
+}
+
+size_t FetchedBytes(const FetchedGroup& group) {
+  size_t bytes = 0;
+  for (const auto& topic : group.topics) {
+    bytes += sizeof(topic) + topic.name.size();
+    for (const auto& partition : topic.partitions) {
+      bytes += sizeof(partition) + (partition.metadata ? partition.metadata->size() : 0);
+    }
+  }
+  return bytes;
 }
 
 kafka::OffsetFetchResponse ToResponse(std::vector<FetchedGroup> groups, int16_t version) {
@@ -206,6 +309,7 @@ env::Task<FetchedGroup> FetchGroup(ShardDriver& shard, const TopicLookup& topics
                                    int16_t version, bool require_stable, const TopicFilter* may_describe) {
   const bool all = !request.topics;
   std::vector<kafka::OffsetFetchResponse::OffsetFetchResponseTopics> unreadable;
+  if (!all) RemoveRepeatedPartitions(*request.topics);
   const FetchGroupRequest asked = request;
   if (!all) unreadable = TakeUnreadable(request, version, topics, *may_describe);
   ShardDriver::Operation operation = [&request, version, require_stable](GroupShard& of_group, RequestId id,
@@ -229,13 +333,16 @@ env::Task<FetchedGroup> FetchGroup(ShardDriver& shard, const TopicLookup& topics
 }  // namespace
 
 env::Task<kafka::OffsetCommitResponse> GroupCoordinator::OffsetCommit(
-    const kafka::OffsetCommitRequest& request, int16_t version, TopicFilter may_read) {
+    const kafka::OffsetCommitRequest& request, int16_t version, TopicFilter may_read, RequestOrigin origin) {
+  if (CountElements(request) > kMaxGroupRequestElements) co_return RefuseOversizedCommit(request);
   kafka::OffsetCommitResponse response;
+  TopicEntries<CommitTopic> entries(&response.topics);
   const kafka::OffsetCommitRequest accepted =
-      CheckCommit(request, version, parts_.topics, may_read, &response);
+      co_await CheckCommit(request, version, parts_.topics, may_read, &entries);
   if (accepted.topics.empty()) co_return response;
-  ShardDriver::Operation operation = [&accepted, version](GroupShard& shard, RequestId id, Instant now) {
-    return shard.Commit({id, version, {}, {}}, accepted, now);
+  ShardDriver::Operation operation = [&accepted, &origin, version](GroupShard& shard, RequestId id,
+                                                                   Instant now) {
+    return shard.Commit({id, version, origin.client_id, origin.client_host}, accepted, now);
   };
   ShardDriver::Answer answer = co_await ShardFor(request.group_id).AskToWrite(std::move(operation));
   kafka::OffsetCommitResponse decided;
@@ -254,7 +361,7 @@ env::Task<kafka::OffsetCommitResponse> GroupCoordinator::OffsetCommit(
   if (response.topics.empty()) co_return decided;
   for (CommitTopic& topic : decided.topics) {
     CommitTopic& merged =
-        CommitEntryFor(response, topic.name, topic.topic_id, version >= kFirstCommitWithTopicIds);
+        CommitEntryFor(entries, topic.name, topic.topic_id, version >= kFirstCommitWithTopicIds);
     merged.partitions.insert(merged.partitions.end(), topic.partitions.begin(), topic.partitions.end());
   }
   co_return response;
@@ -264,8 +371,18 @@ env::Task<kafka::OffsetFetchResponse> GroupCoordinator::OffsetFetch(const kafka:
                                                                     int16_t version,
                                                                     TopicFilter may_describe_group,
                                                                     TopicFilter may_describe) {
+  size_t element_count = request.groups.size() + CountFetchElements(request.topics);
+  for (const FetchGroupRequest& group : request.groups) element_count += CountFetchElements(group.topics);
+  if (element_count > kMaxGroupRequestElements) co_return RefuseOversizedFetch(request, version);
+  std::vector<FetchGroupRequest> groups = MergeRepeatedGroups(ToGroups(request, version));
   std::vector<FetchedGroup> answers;
-  for (FetchGroupRequest& group : ToGroups(request, version)) {
+  size_t response_bytes = 0;
+  env::Pace pace(kMaxBytesPerTurn);
+  for (FetchGroupRequest& group : groups) {
+    if (response_bytes >= kMaxGroupResponseBytes) {
+      answers.push_back(GroupFailed(group, ErrorCode::kCoordinatorLoadInProgress, version));
+      continue;
+    }
     if (!Allowed(may_describe_group, group.group_id)) {
       answers.push_back(GroupFailed(group, ErrorCode::kGroupAuthorizationFailed, version));
       continue;
@@ -274,7 +391,11 @@ env::Task<kafka::OffsetFetchResponse> GroupCoordinator::OffsetFetch(const kafka:
     const bool require_stable = request.require_stable && version >= 7;
     FetchedGroup answer =
         co_await FetchGroup(shard, parts_.topics, std::move(group), version, require_stable, &may_describe);
+    const size_t bytes = FetchedBytes(answer);
+    response_bytes += bytes;
+    const size_t work_bytes = kMaxBytesPerTurn / kElementsPerTurn + answer.group_id.size() + bytes;
     answers.push_back(std::move(answer));
+    if (pace.IsPauseDue(work_bytes)) co_await env::Yield();
   }
   co_return ToResponse(std::move(answers), version);
 }
@@ -282,19 +403,29 @@ env::Task<kafka::OffsetFetchResponse> GroupCoordinator::OffsetFetch(const kafka:
 env::Task<kafka::OffsetDeleteResponse> GroupCoordinator::OffsetDelete(
     const kafka::OffsetDeleteRequest& request, TopicFilter may_read) {
   kafka::OffsetDeleteResponse rejected;
+  if (CountElements(request) > kMaxGroupRequestElements) {
+    rejected.error_code = Code(ErrorCode::kInvalidRequest);
+    co_return rejected;
+  }
+  using DeleteTopic = kafka::OffsetDeleteResponse::OffsetDeleteResponseTopic;
+  TopicEntries<DeleteTopic> entries(&rejected.topics);
   kafka::OffsetDeleteRequest accepted;
   accepted.group_id = request.group_id;
+  env::Pace pace(kElementsPerTurn);
   for (const auto& topic : request.topics) {
+    if (pace.IsPauseDue(1 + topic.partitions.size())) co_await env::Yield();
     const std::optional<TopicLookup::Topic> found = parts_.topics.Find(topic.name);
     const bool allowed = Allowed(may_read, topic.name);
     kafka::OffsetDeleteRequest::OffsetDeleteRequestTopic good;
+    DeleteTopic* refused = nullptr;
     for (const auto& partition : topic.partitions) {
       if (allowed && found && partition.partition_index >= 0 &&
           partition.partition_index < found->partition_count) {
         good.partitions.push_back(partition);
         continue;
       }
-      auto& result = EntryFor(rejected.topics, topic.name).partitions.emplace_back();
+      if (refused == nullptr) refused = &entries.Get(topic.name);
+      auto& result = refused->partitions.emplace_back();
       result.partition_index = partition.partition_index;
       result.error_code =
           Code(allowed ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kTopicAuthorizationFailed);
@@ -320,7 +451,7 @@ env::Task<kafka::OffsetDeleteResponse> GroupCoordinator::OffsetDelete(
   }
   if (response.error_code != 0) co_return response;
   for (auto& topic : response.topics) {
-    auto& merged = EntryFor(rejected.topics, topic.name);
+    auto& merged = entries.Get(topic.name);
     merged.partitions.insert(merged.partitions.end(), topic.partitions.begin(), topic.partitions.end());
   }
   co_return rejected;

@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 
+#include "broker/coordinator/group_limits.h"
 #include "broker/coordinator/responses.h"
 #include "broker/coordinator/shard_driver.h"
 #include "lib/base/string_map.h"
@@ -43,6 +44,7 @@ class FakeLog : public PartitionLog {
 
   env::Task<StatusOr<Chunk>> Read(PartitionIndex partition, Offset from, size_t max_bytes) override {
     co_await env::Sleep(delay);
+    if (from > Offset(0) && !read_failure.ok()) co_return read_failure;
     Chunk chunk;
     chunk.next_offset = from;
     chunk.at_end = true;
@@ -60,6 +62,7 @@ class FakeLog : public PartitionLog {
 
   absl::Duration delay = absl::Milliseconds(5);
   Status failure;
+  Status read_failure;  // Returned by every read except the first one of a load.
   int appends = 0;
   size_t largest = 0;  // batch
   size_t max_batch_bytes = 1 << 20;
@@ -425,6 +428,104 @@ TEST_F(GroupCoordinatorTest, AVisitorSeesAllGroups) {
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(seen.size(), 300u);
   EXPECT_EQ(seen["g77"], 77);
+}
+
+TEST_F(GroupCoordinatorTest, RetriesALoadAfterAReadErrorAndServesNothingMeanwhile) {
+  ElectAll(1);
+  world_.RunFor(absl::Seconds(1));
+  for (int i = 0; i < 20; ++i) ASSERT_EQ(CommitError(Commit("g", i)), 0);
+  int epoch = 1;
+  for (const Status& failure : {absl::DataLossError("wrong checksum"), absl::InternalError("I/O error")}) {
+    log_.read_failure = failure;
+    ResignAll(++epoch);
+    ElectAll(++epoch);
+    world_.RunFor(absl::Minutes(1));
+    EXPECT_LE(Fetched("g"), -1000) << "the first read returned only outdated offsets";
+    EXPECT_EQ(coordinator_->Stats().memory_bytes, 0u);
+    log_.read_failure = OkStatus();
+    world_.RunFor(absl::Minutes(1));
+    EXPECT_EQ(Fetched("g"), 19);
+  }
+}
+
+TEST_F(GroupCoordinatorTest, ReloadsIfAnotherBrokerMayHaveLedInBetween) {
+  ElectAll(1);
+  world_.RunFor(absl::Seconds(1));
+  ASSERT_EQ(CommitError(Commit("g", 1)), 0);
+  CommittedOffset offset;
+  offset.offset = 2;
+  const std::string batch = EncodeBatch({OffsetRecord("g", "t", 0, offset), {"\x7f\x7f", "unknown"}}, 1);
+  ASSERT_TRUE(Do(log_.Append(coordinator_->PartitionFor("g"), batch)).ok());
+  ElectAll(3);
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(Fetched("g"), 2);
+  EXPECT_EQ(coordinator_->Stats().unreadable_records, 1u);
+}
+
+TEST_F(GroupCoordinatorTest, RefusesAMemberWhoseIdWouldBeTooLong) {
+  ElectAll(1);
+  world_.RunFor(absl::Seconds(1));
+  const std::string longest(32'730, 'x');
+  const std::string too_long = longest + "x";
+  kafka::JoinGroupRequest join = NewMember();
+  EXPECT_EQ(Do(coordinator_->JoinGroup({longest, "/a"}, join, 9)).member_id.size(), 32'767u);
+  EXPECT_EQ(Do(coordinator_->JoinGroup({too_long, "/a"}, join, 2)).error_code,
+            Code(ErrorCode::kUnknownServerError));
+  join.group_instance_id = kafka::Text(too_long);
+  EXPECT_EQ(Do(coordinator_->JoinGroup({"c", "/a"}, join, 9)).error_code,
+            Code(ErrorCode::kUnknownServerError));
+}
+
+TEST_F(GroupCoordinatorTest, AWriteThatCannotBeEncodedFails) {
+  ElectAll(1);
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(CommitError(Commit(std::string(32'768, 'g'), 1)), Code(ErrorCode::kUnknownServerError));
+  EXPECT_EQ(log_.appends, 0);
+  EXPECT_EQ(coordinator_->Stats().memory_bytes, 0u);
+}
+
+TEST_F(GroupCoordinatorTest, GroupsWhoseTombstonesExceedABatchAreDeletedAndExpire) {
+  config_.offsets_retention_minutes = 5;
+  Start();
+  ElectAll(1);
+  world_.RunFor(absl::Seconds(1));
+  log_.max_batch_bytes = 100'000;
+  std::vector<std::string> ids;
+  for (int i = 0; i < 120; ++i) {
+    ids.push_back(std::string(30'000, 'g') + std::to_string(i));
+    for (int32_t partition = 0; partition < 3; ++partition)
+      ASSERT_EQ(CommitError(Commit(ids.back(), 1, partition)), 0);
+  }
+  const kafka::DeleteGroupsResponse deleted = Do(coordinator_->DeleteGroups({ids.begin(), ids.begin() + 60}));
+  ASSERT_EQ(deleted.results.size(), 60u);
+  for (const auto& result : deleted.results) EXPECT_EQ(result.error_code, 0);
+  world_.RunFor(absl::Minutes(11));
+  EXPECT_EQ(coordinator_->Stats().memory_bytes, 0u);
+}
+
+TEST_F(GroupCoordinatorTest, RepeatedElementsAreAnsweredOnce) {
+  ElectAll(1);
+  world_.RunFor(absl::Seconds(1));
+  ASSERT_EQ(CommitError(Commit("g", 5)), 0);
+  kafka::OffsetFetchRequest fetch;
+  for (int i = 0; i < 100; ++i) {
+    FetchGroupRequest& group = fetch.groups.emplace_back();
+    group.group_id = "g";
+    group.topics->emplace_back().name = "t";
+    group.topics->back().partition_indexes = {0, 0, i % 3};
+    if (i % 2 == 1) group.topics.reset();
+  }
+  const kafka::OffsetFetchResponse fetched = Do(coordinator_->OffsetFetch(fetch, 8, nullptr, nullptr));
+  ASSERT_EQ(fetched.groups.size(), 2u);
+  ASSERT_EQ(fetched.groups[0].topics.size(), 1u);
+  EXPECT_EQ(fetched.groups[0].topics[0].partitions.size(), 3u);
+  EXPECT_EQ(fetched.groups[1].topics.at(0).partitions.at(0).committed_offset, 5);
+
+  std::vector<std::string_view> ids(100, "g");
+  EXPECT_EQ(Do(coordinator_->DescribeGroups(ids, 6)).groups.size(), 1u);
+  ids.resize(kMaxGroupRequestElements + 1);
+  EXPECT_EQ(Do(coordinator_->DescribeGroups(ids, 6)).groups.at(0).error_code,
+            Code(ErrorCode::kInvalidRequest));
 }
 
 TEST(GroupPartition, IsJavasHash) {

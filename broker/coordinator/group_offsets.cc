@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/coordinator/group_limits.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::coordinator {
@@ -12,7 +13,6 @@ namespace {
 using kafka::ErrorCode;
 
 constexpr std::string_view kModule = "coordinator";
-constexpr size_t kMaxTombstonesAtOnce = 1000;  // of one write, where they need not be atomic
 constexpr int16_t kFirstVersionWithGroupIdNotFound = 9;
 
 // The length of `utf8` as Java counts it, which is what the limit is held against.
@@ -24,6 +24,36 @@ size_t Utf16Length(std::string_view utf8) {
     if (byte >= 0xF0) ++length;
   }
   return length;
+}
+
+std::string_view MetadataOf(const kafka::OffsetCommitRequest::OffsetCommitRequestPartition& partition) {
+  return partition.committed_metadata ? partition.committed_metadata->view() : "";
+}
+
+size_t EstimateRecordBytes(const kafka::OffsetCommitRequest& request) {
+  constexpr size_t kFixedBytesPerRecord = 56;
+  size_t bytes = 0;
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) {
+      bytes +=
+          kFixedBytesPerRecord + request.group_id.size() + topic.name.size() + MetadataOf(partition).size();
+    }
+  }
+  return bytes;
+}
+
+int64_t ExpiryTimestampMs(int64_t now_ms, int64_t retention_ms) {
+  if (retention_ms == -1) return kNoExpiry;
+  // A sum that overflows would lie in the past, and the offset would be deleted at once.
+  return now_ms > 0 && retention_ms > INT64_MAX - now_ms ? INT64_MAX : now_ms + retention_ms;
+}
+
+bool HasLatestOffset(const OffsetStore::Topics* topics, std::string_view topic, int32_t partition) {
+  if (topics == nullptr) return false;
+  const auto partitions = topics->find(topic);
+  if (partitions == topics->end()) return false;
+  const auto slot = partitions->second.find(partition);
+  return slot != partitions->second.end() && slot->second.Latest() != nullptr;
 }
 
 void SetOffset(FetchedGroup& answer, int32_t partition, const CommittedOffset* offset, ErrorCode error) {
@@ -39,7 +69,27 @@ void SetOffset(FetchedGroup& answer, int32_t partition, const CommittedOffset* o
 
 }  // namespace
 
-ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request) {
+size_t GroupOffsets::CommitGrowthBytes(const kafka::OffsetCommitRequest& request) const {
+  size_t bytes = 0;
+  for (const auto& topic : request.topics) {
+    bytes += core_.offsets.TopicGrowthBytes(request.group_id, topic.name);
+    for (const auto& partition : topic.partitions) {
+      bytes += core_.offsets.OffsetGrowthBytes(request.group_id, topic.name, partition.partition_index,
+                                               MetadataOf(partition).size());
+    }
+  }
+  return bytes;
+}
+
+ErrorCode GroupOffsets::CheckAdmission(Admission admission, const Call& call, std::string_view group_id) {
+  if (admission == Admission::kAdmitted) return ErrorCode::kNone;
+  core_.admission.ReportRefusal(admission, group_id, call.client_host, core_.now.monotonic);
+  return admission == Admission::kGroupFull ? ErrorCode::kInvalidCommitOffsetSize
+                                            : ErrorCode::kCoordinatorNotAvailable;
+}
+
+ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request,
+                                       const GroupGrowth& growth) {
   const int32_t generation = request.generation_id_or_member_epoch;
   Group* group = core_.FindGroup(request.group_id);
   if (group == nullptr) {
@@ -48,8 +98,7 @@ ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetComm
                                                               : ErrorCode::kIllegalGeneration;
     }
     // From a tool or from a consumer that needs no members: a group that only holds offsets.
-    core_.CreateGroup(request.group_id);
-    return ErrorCode::kNone;
+    return CheckAdmission(core_.TryCreateGroup(request.group_id, growth), call, request.group_id);
   }
   if (generation < 0 && group->Is(GroupState::kEmpty)) return ErrorCode::kNone;
   std::optional<std::string_view> instance_id;
@@ -66,15 +115,25 @@ ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetComm
 }
 
 void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& request) {
-  const ErrorCode error = ValidateCommit(call, request);
-  if (error == ErrorCode::kNone) growth_.OnCommit(request);
+  GroupGrowth growth{.address = call.client_host};
+  ErrorCode error = ToGroupError(ErrorCode::kRecordListTooLarge);
+  if (EstimateRecordBytes(request) <= kMaxCommitRecordBytes) {
+    growth.offset_bytes = CommitGrowthBytes(request);
+    error = ValidateCommit(call, request, growth);
+  }
+  // This error applies only to offsets that need more memory. The group can always replace the offsets that
+  // it has.
+  ErrorCode memory_error = ErrorCode::kNone;
+  if (error == ErrorCode::kNone) {
+    growth_.OnCommit(call, request);
+    const Admission admission = core_.admission.Reserve(*core_.FindGroup(request.group_id), growth);
+    memory_error = CheckAdmission(admission, call, request.group_id);
+  }
   kafka::OffsetCommitResponse response;
   std::vector<Record> records;
   CommittedOffset offset;
   offset.commit_timestamp_ms = core_.now.wall_ms;
-  if (request.retention_time_ms != -1) {
-    offset.expire_timestamp_ms = core_.now.wall_ms + request.retention_time_ms;
-  }
+  offset.expire_timestamp_ms = ExpiryTimestampMs(core_.now.wall_ms, request.retention_time_ms);
   const auto max_metadata = static_cast<size_t>(core_.config.offset_metadata_max_bytes);
   for (const auto& topic : request.topics) {
     auto& topic_response = response.topics.emplace_back();
@@ -87,10 +146,15 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
       result.partition_index = partition.partition_index;
       result.error_code = Code(error);
       if (error != ErrorCode::kNone) continue;
-      const std::string_view metadata =
-          partition.committed_metadata ? partition.committed_metadata->view() : "";
+      const std::string_view metadata = MetadataOf(partition);
       if (Utf16Length(metadata) > max_metadata) {
         result.error_code = Code(ErrorCode::kOffsetMetadataTooLarge);
+        continue;
+      }
+      if (memory_error != ErrorCode::kNone &&
+          core_.offsets.OffsetGrowthBytes(request.group_id, topic.name, result.partition_index,
+                                          metadata.size()) > 0) {
+        result.error_code = Code(memory_error);
         continue;
       }
       offset.offset = partition.committed_offset;
@@ -190,7 +254,9 @@ void GroupOffsets::Delete(const Call& call, const kafka::OffsetDeleteRequest& re
     core_.Answer(call.id, std::move(response));
     return;
   }
-  std::vector<Record> records;
+  // The group is looked up only once, because its id can be long.
+  const OffsetStore::Topics* stored = core_.offsets.Find(request.group_id);
+  Tombstones tombstones;
   for (const auto& topic : request.topics) {
     auto& topic_response = response.topics.emplace_back();
     topic_response.name = Own(topic.name);
@@ -200,18 +266,17 @@ void GroupOffsets::Delete(const Call& call, const kafka::OffsetDeleteRequest& re
       result.partition_index = partition.partition_index;
       if (subscribed) {
         result.error_code = Code(ErrorCode::kGroupSubscribedToTopic);
-      } else if (core_.offsets.Latest(request.group_id, topic.name, partition.partition_index) != nullptr ||
+      } else if (HasLatestOffset(stored, topic.name, partition.partition_index) ||
                  core_.offsets.HasOpenTransaction(request.group_id, topic.name, partition.partition_index)) {
-        records.push_back(OffsetTombstone(request.group_id, topic.name, partition.partition_index));
-        core_.EraseOffset(request.group_id, topic.name, partition.partition_index);
+        Erase({group->id(), std::string(topic.name.view()), partition.partition_index}, tombstones);
       }
     }
   }
-  if (!records.empty()) core_.AppendRecords(std::move(records));
+  Flush(tombstones);
   core_.AnswerWhenWritten(call.id, std::move(response));
 }
 
-void GroupOffsets::EraseAll(std::string_view group_id, std::vector<Record>& records) {
+void GroupOffsets::EraseAll(std::string_view group_id, Tombstones& tombstones) {
   std::vector<OffsetKey> keys;
   if (const OffsetStore::Topics* topics = core_.offsets.Find(group_id)) {
     for (const auto& [topic, partitions] : *topics) {
@@ -224,16 +289,14 @@ void GroupOffsets::EraseAll(std::string_view group_id, std::vector<Record>& reco
     if (core_.offsets.Latest(key.group, key.topic, key.partition) == nullptr) keys.push_back(std::move(key));
   }
   std::sort(keys.begin(), keys.end());
-  for (const OffsetKey& key : keys) {
-    records.push_back(OffsetTombstone(key.group, key.topic, key.partition));
-    core_.EraseOffset(key.group, key.topic, key.partition);
-  }
+  for (const OffsetKey& key : keys) Erase(key, tombstones);
 }
 
 void GroupOffsets::DeleteGroups(const Call& call, const std::vector<std::string_view>& group_ids) {
   kafka::DeleteGroupsResponse response;
-  std::vector<Record> records;
+  Tombstones tombstones;
   for (const std::string_view id : group_ids) {
+    if (core_.appended_bytes() >= kMaxBytesPerTurn) break;
     auto& result = response.results.emplace_back();
     result.group_id = Own(id);
     const Group* group = core_.FindGroup(id);
@@ -242,12 +305,13 @@ void GroupOffsets::DeleteGroups(const Call& call, const std::vector<std::string_
       continue;
     }
     log::LimitedInfo(kModule, "group {}: deleted on request", id);
-    EraseAll(id, records);
-    for (const std::string& key : group->foreign_keys) records.push_back({key, std::nullopt});
-    if (group->type == GroupType::kClassic) records.push_back(GroupTombstone(id));
+    EraseAll(id, tombstones);
+    // These records must be in the same write as the removal of the group.
+    for (const std::string& key : group->foreign_keys) tombstones.records.push_back({key, std::nullopt});
+    if (group->type == GroupType::kClassic) tombstones.records.push_back(GroupTombstone(id));
     core_.RemoveGroup(id);
+    Flush(tombstones);
   }
-  if (!records.empty()) core_.AppendRecords(std::move(records));
   core_.AnswerWhenWritten(call.id, std::move(response));
 }
 
@@ -263,13 +327,13 @@ bool GroupOffsets::IsExpired(const CommittedOffset& offset, const Group& group) 
 }
 
 // True if the group has nothing left.
-bool GroupOffsets::ExpireGroup(Group& group, std::vector<Record>& records) {
+bool GroupOffsets::ExpireGroup(Group& group, Tombstones& tombstones) {
   const std::string& id = group.id();
   const OffsetStore::Topics* topics = core_.offsets.Find(id);
   const bool open = core_.offsets.HasOpenTransactions(id);
   if (topics == nullptr) return !open;
   if (group.protocol_type() && !group.Is(GroupState::kEmpty) &&
-      !(group.Is(GroupState::kStable) && group.UsesConsumerProtocol() && group.subscribed_topics())) {
+      !(group.Is(GroupState::kStable) && group.UsesConsumerProtocol() && group.KnowsSubscriptions())) {
     return false;
   }
   bool all_expired = true;
@@ -287,20 +351,26 @@ bool GroupOffsets::ExpireGroup(Group& group, std::vector<Record>& records) {
     }
   }
   std::sort(expired.begin(), expired.end());
-  for (const OffsetKey& key : expired) {
-    records.push_back(OffsetTombstone(key.group, key.topic, key.partition));
-    core_.EraseOffset(key.group, key.topic, key.partition);
-    FlushIfLarge(records);
-  }
+  for (const OffsetKey& key : expired) Erase(key, tombstones);
   return all_expired && !open;
 }
 
-void GroupOffsets::FlushIfLarge(std::vector<Record>& records) {
-  if (records.size() < kMaxTombstonesAtOnce) return;
-  core_.AppendRecords(std::exchange(records, {}));
+void GroupOffsets::Erase(const OffsetKey& key, Tombstones& tombstones) {
+  core_.EraseOffset(key.group, key.topic, key.partition);
+  Add(OffsetTombstone(key.group, key.topic, key.partition), tombstones);
 }
 
-void GroupOffsets::Expire() {
+void GroupOffsets::Add(Record tombstone, Tombstones& tombstones) {
+  tombstones.bytes += tombstone.size();
+  tombstones.records.push_back(std::move(tombstone));
+  if (tombstones.bytes >= kSplitWriteBytes) Flush(tombstones);
+}
+
+void GroupOffsets::Flush(Tombstones& tombstones) {
+  if (!tombstones.records.empty()) core_.AppendRecords(std::exchange(tombstones, {}).records);
+}
+
+bool GroupOffsets::Expire() {
   growth_.RemoveCompleted();
   std::vector<std::string> ids;
   ids.reserve(core_.groups().size());
@@ -308,47 +378,61 @@ void GroupOffsets::Expire() {
     if (slot.Latest() != nullptr) ids.push_back(id);
   }
   std::sort(ids.begin(), ids.end());
-  std::vector<Record> records;
+  Tombstones tombstones;
   for (const std::string& id : ids) {
+    if (core_.appended_bytes() >= kMaxBytesPerTurn) {
+      Flush(tombstones);
+      return false;
+    }
     Group& group = *core_.FindGroup(id);
     // Share groups keep no offsets here, and their records belong to another coordinator too.
     if (group.type == GroupType::kShare) continue;
-    if (!ExpireGroup(group, records) || group.type != GroupType::kClassic || !group.Is(GroupState::kEmpty))
+    if (!ExpireGroup(group, tombstones) || group.type != GroupType::kClassic || !group.Is(GroupState::kEmpty))
       continue;
     log::LimitedInfo(kModule, "group {}: removed, it is empty and its offsets have expired", id);
-    records.push_back(GroupTombstone(id));
     core_.RemoveGroup(id);
-    FlushIfLarge(records);
+    Add(GroupTombstone(id), tombstones);
   }
-  if (!records.empty()) core_.AppendRecords(std::move(records));
+  Flush(tombstones);
+  return true;
 }
 
-void GroupOffsets::OnTopicsDeleted(const std::vector<DeletedTopic>& topics) {
-  std::vector<OffsetKey> keys;
-  const auto is_of = [](const Uuid& id, const DeletedTopic& topic) { return id.is_zero() || id == topic.id; };
-  for (const DeletedTopic& topic : topics) {
-    for (const auto& [group_id, offsets] : core_.offsets.groups()) {
-      const auto partitions = offsets.find(topic.name);
-      if (partitions == offsets.end()) continue;
-      for (const auto& [index, slot] : partitions->second) {
+bool GroupOffsets::OnTopicsDeleted(const std::vector<DeletedTopic>& topics) {
+  std::multimap<std::string_view, Uuid> deleted;
+  for (const DeletedTopic& topic : topics) deleted.emplace(topic.name, topic.id);
+  const auto is_deleted = [&deleted](std::string_view name, const Uuid& id) {
+    const auto [begin, end] = deleted.equal_range(name);
+    return std::any_of(begin, end, [&id](const auto& topic) { return id.is_zero() || id == topic.second; });
+  };
+  Tombstones tombstones;
+  for (const auto& [key, topic_id] : core_.offsets.OpenCommits()) {
+    if (is_deleted(key.topic, topic_id)) Erase(key, tombstones);
+  }
+  // The records are written in a fixed order, because a simulation must not depend on the order of a hash
+  // table.
+  std::vector<std::string_view> group_ids;
+  for (const auto& [group_id, stored] : core_.offsets.groups()) group_ids.push_back(group_id);
+  std::sort(group_ids.begin(), group_ids.end());
+  for (const std::string_view group_id : group_ids) {
+    if (core_.appended_bytes() >= kMaxBytesPerTurn) {
+      Flush(tombstones);
+      return false;
+    }
+    std::vector<OffsetKey> keys;
+    for (const auto& [name, partitions] : *core_.offsets.Find(group_id)) {
+      if (!deleted.contains(name)) continue;
+      for (const auto& [index, slot] : partitions) {
         const CommittedOffset* offset = slot.Latest();
-        if (offset != nullptr && is_of(offset->topic_id, topic))
-          keys.push_back({group_id, topic.name, index});
+        if (offset != nullptr && is_deleted(name, offset->topic_id))
+          keys.push_back({std::string(group_id), name, index});
       }
     }
-    for (auto& [key, topic_id] : core_.offsets.OpenCommits()) {
-      if (key.topic == topic.name && is_of(topic_id, topic)) keys.push_back(key);
-    }
+    std::sort(keys.begin(), keys.end());
+    // The erasure takes effect in the tables only when its write is committed, so `group_ids` stays valid.
+    for (const OffsetKey& key : keys) Erase(key, tombstones);
   }
-  std::sort(keys.begin(), keys.end());
-  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
-  std::vector<Record> records;
-  for (const OffsetKey& key : keys) {
-    records.push_back(OffsetTombstone(key.group, key.topic, key.partition));
-    core_.EraseOffset(key.group, key.topic, key.partition);
-    FlushIfLarge(records);
-  }
-  if (!records.empty()) core_.AppendRecords(std::move(records));
+  Flush(tombstones);
+  return true;
 }
 
 }  // namespace dohle::coordinator

@@ -33,15 +33,30 @@ class GroupOffsets {
   // As above. Of what is committed; if `require_stable` of what is written, answered when that is committed.
   void Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable);
   void Delete(const Call& call, const kafka::OffsetDeleteRequest& request);
+  // Stops after about kMaxBytesPerTurn of records. The response has results for the groups that were handled,
+  // which are a prefix of `group_ids` and include at least the first group.
   void DeleteGroups(const Call& call, const std::vector<std::string_view>& group_ids);
 
-  // Removes offsets that nobody has needed for offsets.retention.minutes, and groups that have nothing left.
-  void Expire();
-  void OnTopicsDeleted(const std::vector<DeletedTopic>& topics);
+  // Removes offsets that are older than offsets.retention.minutes, and groups that have no state left.
+  // Returns false if it stopped after about kMaxBytesPerTurn of records. The caller must then call it again.
+  bool Expire();
+  // Removes the offsets of deleted topics. Returns false if it must be called again, as Expire() does.
+  bool OnTopicsDeleted(const std::vector<DeletedTopic>& topics);
 
  private:
-  kafka::ErrorCode ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request);
-  bool ExpireGroup(Group& group, std::vector<Record>& records);
+  // Records that are not yet part of a write. They need not be atomic.
+  struct Tombstones {
+    std::vector<Record> records;
+    size_t bytes = 0;
+  };
+
+  // Creates the group if the commit is valid and the group does not exist.
+  kafka::ErrorCode ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request,
+                                  const GroupGrowth& growth);
+  size_t CommitGrowthBytes(const kafka::OffsetCommitRequest& request) const;
+  // Returns the error code for `admission`, and reports the refusal if it is one.
+  kafka::ErrorCode CheckAdmission(Admission admission, const Call& call, std::string_view group_id);
+  bool ExpireGroup(Group& group, Tombstones& tombstones);
   bool IsExpired(const CommittedOffset& offset, const Group& group) const;
   void FetchSome(const FetchGroupRequest& request, const OffsetStore::Topics* offsets, bool stable,
                  FetchedGroup& answer) const;
@@ -50,8 +65,12 @@ class GroupOffsets {
   const CommittedOffset* Visible(const Versioned<CommittedOffset>& slot, bool stable) const {
     return stable ? slot.Latest() : slot.Committed(core_.committed());
   }
-  void EraseAll(std::string_view group_id, std::vector<Record>& records);
-  void FlushIfLarge(std::vector<Record>& records);
+  void EraseAll(std::string_view group_id, Tombstones& tombstones);
+  void Erase(const OffsetKey& key, Tombstones& tombstones);
+  // Adds a record whose change has been applied, and starts a write when kSplitWriteBytes have been
+  // collected.
+  void Add(Record tombstone, Tombstones& tombstones);
+  void Flush(Tombstones& tombstones);
 
   ShardCore& core_;
   Membership& membership_;

@@ -1,7 +1,10 @@
 #include "broker/coordinator/group_records.h"
 
+#include <utility>
+
 #include "broker/coordinator/group.h"
 #include "lib/base/check.h"
+#include "lib/base/status.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/messages/group_metadata_key.h"
 #include "lib/kafka/messages/group_metadata_value.h"
@@ -15,18 +18,28 @@ constexpr int16_t kGroupValueVersion = 3;
 constexpr int16_t kOffsetValueVersion = 4;
 constexpr int16_t kOffsetValueVersionWithExpiry = 1;  // the only version that can say when it expires
 
-std::string GroupKey(std::string_view group_id) {
-  kafka::GroupMetadataKey key;
-  key.group = group_id;
-  return kafka::EncodeCoordinatorKey(key);
+Record MakeTombstone(StatusOr<std::string> key) {
+  if (!key.ok()) return {"", std::nullopt, /*encoding_failed=*/true};
+  return {*std::move(key), std::nullopt};
 }
 
-std::string OffsetKeyBytes(std::string_view group_id, std::string_view topic, int32_t partition) {
+Record MakeRecord(StatusOr<std::string> key, StatusOr<std::string> value) {
+  if (!key.ok() || !value.ok()) return {"", std::nullopt, /*encoding_failed=*/true};
+  return {*std::move(key), *std::move(value)};
+}
+
+StatusOr<std::string> GroupKey(std::string_view group_id) {
+  kafka::GroupMetadataKey key;
+  key.group = group_id;
+  return kafka::TryEncodeCoordinatorKey(key);
+}
+
+StatusOr<std::string> OffsetKeyBytes(std::string_view group_id, std::string_view topic, int32_t partition) {
   kafka::OffsetCommitKey key;
   key.group = group_id;
   key.topic = topic;
   key.partition = partition;
-  return kafka::EncodeCoordinatorKey(key);
+  return kafka::TryEncodeCoordinatorKey(key);
 }
 
 std::optional<kafka::Text> Borrow(const std::optional<std::string>& text) {
@@ -59,7 +72,7 @@ Record GroupRecord(const Group& group, const StringMap<std::string>& assignments
     const auto assignment = assignments.find(member.id);
     if (assignment != assignments.end()) written.assignment = assignment->second;
   }
-  return {GroupKey(group.id()), kafka::EncodeVersionPrefixed(value, kGroupValueVersion)};
+  return MakeRecord(GroupKey(group.id()), kafka::TryEncodeVersionPrefixed(value, kGroupValueVersion));
 }
 
 Record EmptyGroupRecord(const Group& group) {
@@ -67,10 +80,10 @@ Record EmptyGroupRecord(const Group& group) {
   value.protocol.reset();
   value.leader.reset();
   value.current_state_timestamp = group.state_timestamp_ms();
-  return {GroupKey(group.id()), kafka::EncodeVersionPrefixed(value, kGroupValueVersion)};
+  return MakeRecord(GroupKey(group.id()), kafka::TryEncodeVersionPrefixed(value, kGroupValueVersion));
 }
 
-Record GroupTombstone(std::string_view group_id) { return {GroupKey(group_id), std::nullopt}; }
+Record GroupTombstone(std::string_view group_id) { return MakeTombstone(GroupKey(group_id)); }
 
 Record OffsetRecord(std::string_view group_id, std::string_view topic, int32_t partition,
                     const CommittedOffset& offset) {
@@ -83,11 +96,12 @@ Record OffsetRecord(std::string_view group_id, std::string_view topic, int32_t p
   value.topic_id = offset.topic_id;
   const int16_t version =
       offset.expire_timestamp_ms == kNoExpiry ? kOffsetValueVersion : kOffsetValueVersionWithExpiry;
-  return {OffsetKeyBytes(group_id, topic, partition), kafka::EncodeVersionPrefixed(value, version)};
+  return MakeRecord(OffsetKeyBytes(group_id, topic, partition),
+                    kafka::TryEncodeVersionPrefixed(value, version));
 }
 
 Record OffsetTombstone(std::string_view group_id, std::string_view topic, int32_t partition) {
-  return {OffsetKeyBytes(group_id, topic, partition), std::nullopt};
+  return MakeTombstone(OffsetKeyBytes(group_id, topic, partition));
 }
 
 std::optional<GroupType> TypeOfForeignRecord(int16_t record_type) {
@@ -95,17 +109,6 @@ std::optional<GroupType> TypeOfForeignRecord(int16_t record_type) {
   if (record_type >= 10 && record_type <= 15) return GroupType::kShare;
   if (record_type == 17 || (record_type >= 19 && record_type <= 23)) return GroupType::kStreams;
   return std::nullopt;
-}
-
-bool AddSubscribedTopics(std::string_view metadata, std::set<std::string, std::less<>>* topics) {
-  kafka::Reader reader(metadata);
-  reader.Int16();  // its version
-  const int64_t count = reader.ArrayLength(/*flexible=*/false, /*nullable=*/false, sizeof(int16_t));
-  for (int64_t i = 0; i < count && reader.ok(); ++i) {
-    const kafka::Text topic = reader.String(/*flexible=*/false);
-    if (reader.ok()) topics->emplace(topic.view());
-  }
-  return reader.ok();
 }
 
 }  // namespace dohle::coordinator

@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -20,6 +19,11 @@ enum class GroupType : uint8_t;
 struct Record {
   std::string key;
   std::optional<std::string> value;  // nothing: a tombstone
+  // True if a field was too long to be encoded. The key and the value are then meaningless, and the driver
+  // refuses the write that contains the record.
+  bool encoding_failed = false;
+
+  size_t size() const { return key.size() + (value ? value->size() : 0); }
 };
 
 // Of the group as it stands, which has a protocol if it has members. `assignments` by member id; a member
@@ -33,9 +37,5 @@ Record OffsetTombstone(std::string_view group_id, std::string_view topic, int32_
 
 // Which group type keeps records of `record_type`; nothing for types that we don't know.
 std::optional<GroupType> TypeOfForeignRecord(int16_t record_type);
-
-// Adds the topics of a ConsumerProtocolSubscription behind its version; false if malformed. Only the fields
-// of version 0 are read, with which every version begins.
-bool AddSubscribedTopics(std::string_view metadata, std::set<std::string, std::less<>>* topics);
 
 }  // namespace dohle::coordinator

@@ -1,28 +1,19 @@
 #include "broker/coordinator/group_shard.h"
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
+
+#include "broker/coordinator/group_limits.h"
 
 namespace dohle::coordinator {
 namespace {
 
 using kafka::ErrorCode;
 
-std::string LowerTrimmed(std::string_view text) {
-  while (!text.empty() && std::isspace(static_cast<unsigned char>(text.front()))) text.remove_prefix(1);
-  while (!text.empty() && std::isspace(static_cast<unsigned char>(text.back()))) text.remove_suffix(1);
-  std::string lower(text);
-  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return lower;
-}
-
-bool Matches(const std::vector<kafka::Text>& filter, std::string_view name) {
-  if (filter.empty()) return true;
-  const std::string lower = LowerTrimmed(name);
-  return std::any_of(filter.begin(), filter.end(),
-                     [&lower](const kafka::Text& wanted) { return LowerTrimmed(wanted) == lower; });
-}
+// The pause between two turns of an expiry that has more to delete than one turn allows.
+constexpr absl::Duration kExpiryTurnPause = absl::Milliseconds(100);
+// Handling a timer counts as this much work towards kMaxBytesPerTurn.
+constexpr size_t kBytesPerTimer = 1024;
 
 std::string_view ListedProtocolType(const Group& group) {
   if (group.type != GroupType::kClassic) return ToString(group.type);
@@ -39,24 +30,33 @@ std::string DumpMember(const Member& member, const Group& group) {
 
 }  // namespace
 
-GroupShard::GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics)
-    : core_(config, random),
+GroupShard::GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics,
+                       std::shared_ptr<GroupBudget> budget)
+    : core_(config, random,
+            budget != nullptr
+                ? std::move(budget)
+                : std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)),
       membership_(core_),
       growth_(core_, topics),
       offsets_(core_, membership_, growth_) {}
 
+Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
+  core_.SettleGroup(group_id);
+  return core_.TakeEffects();
+}
+
 Effects GroupShard::Join(const Call& call, const kafka::JoinGroupRequest& request, Instant now) {
   core_.now = now;
   membership_.Join(call, request);
-  growth_.OnJoin(request);
-  return core_.TakeEffects();
+  growth_.OnJoin(call, request);
+  return SettleAndTakeEffects(request.group_id);
 }
 
 Effects GroupShard::Sync(const Call& call, const kafka::SyncGroupRequest& request, Instant now) {
   core_.now = now;
-  growth_.OnSync(request);
+  growth_.OnSync(call, request);
   membership_.Sync(call, request);
-  return core_.TakeEffects();
+  return SettleAndTakeEffects(request.group_id);
 }
 
 Effects GroupShard::Heartbeat(const Call& call, const kafka::HeartbeatRequest& request, Instant now) {
@@ -68,7 +68,7 @@ Effects GroupShard::Heartbeat(const Call& call, const kafka::HeartbeatRequest& r
 Effects GroupShard::Leave(const Call& call, const kafka::LeaveGroupRequest& request, Instant now) {
   core_.now = now;
   membership_.Leave(call, request);
-  return core_.TakeEffects();
+  return SettleAndTakeEffects(request.group_id);
 }
 
 Effects GroupShard::Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now) {
@@ -78,7 +78,7 @@ Effects GroupShard::Commit(const Call& call, const kafka::OffsetCommitRequest& r
   } else {
     offsets_.Commit(call, request);
   }
-  return core_.TakeEffects();
+  return SettleAndTakeEffects(request.group_id);
 }
 
 Effects GroupShard::Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable,
@@ -101,9 +101,10 @@ Effects GroupShard::DeleteGroups(const Call& call, const std::vector<std::string
   return core_.TakeEffects();
 }
 
-Effects GroupShard::OnTopicsDeleted(const std::vector<DeletedTopic>& topics, Instant now) {
+Effects GroupShard::OnTopicsDeleted(const std::vector<DeletedTopic>& topics, Instant now, bool* finished) {
   core_.now = now;
-  offsets_.OnTopicsDeleted(topics);
+  const bool removed_all = offsets_.OnTopicsDeleted(topics);
+  if (finished != nullptr) *finished = removed_all;
   return core_.TakeEffects();
 }
 
@@ -134,20 +135,28 @@ Effects GroupShard::OnWritesRefused(WritePosition first, ErrorCode error, Instan
 Effects GroupShard::Advance(Instant now) {
   core_.now = now;
   core_.ExpireWrites();
-  while (const auto due = core_.timers.PopDue(now.monotonic)) {
+  for (size_t work_bytes = 0; work_bytes < kMaxBytesPerTurn; work_bytes += kBytesPerTimer) {
+    const std::optional<TimerQueue::Due> due = core_.timers.PopDue(now.monotonic);
+    if (!due) break;
     if (due->timer.kind == TimerKind::kExpiry) {
-      offsets_.Expire();
-      ScheduleExpiry();
-    } else {
-      membership_.OnTimer(*due);
+      const bool finished = offsets_.Expire();
+      ScheduleExpiry(finished ? absl::Milliseconds(core_.config.offsets_retention_check_interval_ms)
+                              : kExpiryTurnPause);
+      continue;
     }
+    Group* group = core_.FindGroup(due->timer.group);
+    if (group == nullptr) continue;
+    const int32_t generation = group->generation();
+    membership_.OnTimer(*due);
+    // Starting a generation reads the metadata of all members.
+    if (group->generation() != generation) work_bytes += group->member_bytes();
+    core_.admission.Settle(*group);
   }
   return core_.TakeEffects();
 }
 
-void GroupShard::ScheduleExpiry() {
-  const auto interval = absl::Milliseconds(core_.config.offsets_retention_check_interval_ms);
-  core_.timers.Schedule(core_.now.monotonic + interval, {TimerKind::kExpiry, "", ""});
+void GroupShard::ScheduleExpiry(absl::Duration delay) {
+  core_.timers.Schedule(core_.now.monotonic + delay, {TimerKind::kExpiry, "", ""});
 }
 
 void GroupShard::StartLoading(Instant now) {
@@ -161,9 +170,10 @@ Effects GroupShard::OnLoaded(Instant now) {
   // Begun under Apache's transaction coordinator. None here would ever end them, and consumers that ask for
   // stable offsets would wait for ever. So their commit is refused (WriteTxnMarkers).
   core_.offsets.ForgetTransactions();
+  for (const auto& [id, slot] : core_.groups()) core_.SettleGroup(id);
   membership_.OnLoaded();
   growth_.OnLoaded();
-  ScheduleExpiry();
+  ScheduleExpiry(absl::Milliseconds(core_.config.offsets_retention_check_interval_ms));
   return core_.TakeEffects();
 }
 
@@ -209,17 +219,19 @@ kafka::DescribeGroupsResponse::DescribedGroup GroupShard::Describe(std::string_v
   return described;
 }
 
-void GroupShard::List(const kafka::ListGroupsRequest& request,
+void GroupShard::List(const GroupFilter& filter,
                       std::vector<kafka::ListGroupsResponse::ListedGroup>* groups) const {
-  for (const std::string& id : core_.GroupIds()) {
-    const Group* group = core_.FindCommittedGroup(id);
-    if (group == nullptr || kafka::IsGrowthGroup(id) ||
-        !Matches(request.states_filter, ToString(group->state())) ||
-        !Matches(request.types_filter, ToString(group->type))) {
-      continue;
-    }
+  std::vector<const Group*> matching;
+  for (const auto& [id, slot] : core_.groups()) {
+    const std::unique_ptr<Group>* group = slot.Committed(core_.committed());
+    if (group != nullptr && !kafka::IsGrowthGroup(id) && filter.Matches(**group))
+      matching.push_back(group->get());
+  }
+  std::sort(matching.begin(), matching.end(),
+            [](const Group* a, const Group* b) { return a->id() < b->id(); });
+  for (const Group* group : matching) {
     auto& listed = groups->emplace_back();
-    listed.group_id = Own(id);
+    listed.group_id = Own(group->id());
     listed.protocol_type = Own(ListedProtocolType(*group));
     listed.group_state = ToString(group->state());
     listed.group_type = ToString(group->type);

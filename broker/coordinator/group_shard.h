@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/coordinator/group_filter.h"
 #include "broker/coordinator/group_offsets.h"
 #include "broker/coordinator/growth_announcements.h"
 #include "broker/coordinator/membership.h"
@@ -43,11 +44,18 @@ struct GroupView {
 
 class GroupShard {
  public:
-  // All arguments must outlive the shard. `topics` is only needed for growth announcements.
-  GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics = nullptr);
+  // `config`, `random` and `topics` must outlive the shard. `topics` is only needed for growth announcements.
+  // If `budget` is null, the shard has a budget of its own.
+  GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics = nullptr,
+             std::shared_ptr<GroupBudget> budget = nullptr);
 
-  // Loading: every record of the partition, in order, before anything else; then OnLoaded once. Replay fails
-  // only for records that can't be read; unknown record types are skipped, as they may be of a newer version.
+  // To load the shard, call StartLoading(), then Replay() for every record of the partition in order, and
+  // then OnLoaded() once.
+  //
+  // Replay() returns an error for a record that is malformed or has an unknown type or version. The shard
+  // remains consistent, and the caller continues with the next record. After an unreadable offset record, the
+  // previous offset of that partition stays in effect. After an unreadable group record, the group has no
+  // members and keeps its offsets.
   void StartLoading(Instant now);
   Status Replay(Offset offset, ProducerId producer, std::string_view key,
                 std::optional<std::string_view> value);
@@ -65,14 +73,15 @@ class GroupShard {
   Effects Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now);
   Effects Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable, Instant now);
   Effects Delete(const Call& call, const kafka::OffsetDeleteRequest& request, Instant now);
+  // The response may cover only a prefix of `group_ids`. The caller then sends the other groups again.
   Effects DeleteGroups(const Call& call, const std::vector<std::string_view>& group_ids, Instant now);
-  Effects OnTopicsDeleted(const std::vector<DeletedTopic>& topics, Instant now);
+  // Removes a limited number of offsets. If `finished` is set to false, the caller must call it again.
+  Effects OnTopicsDeleted(const std::vector<DeletedTopic>& topics, Instant now, bool* finished = nullptr);
   Effects Expire(Instant now);  // also done by itself every offsets.retention.check.interval.ms
 
   // Of what is committed.
   kafka::DescribeGroupsResponse::DescribedGroup Describe(std::string_view group_id, int16_t version) const;
-  void List(const kafka::ListGroupsRequest& request,
-            std::vector<kafka::ListGroupsResponse::ListedGroup>* groups) const;
+  void List(const GroupFilter& filter, std::vector<kafka::ListGroupsResponse::ListedGroup>* groups) const;
 
   // A transaction's marker has been written to the partition, or is replayed.
   void EndTransaction(ProducerId producer, bool commit) { core_.offsets.EndTransaction(producer, commit); }
@@ -87,6 +96,7 @@ class GroupShard {
 
   // When Advance is due at the latest.
   env::MonotonicTime NextDeadline() const { return core_.NextDeadline(); }
+  // Handles due timers, but only a limited number. NextDeadline() is in the past if more of them are due.
   Effects Advance(Instant now);
 
   std::vector<std::string> GroupIds() const;
@@ -108,6 +118,8 @@ class GroupShard {
  private:
   std::vector<GroupView::Offset> ViewOffsets(std::string_view group_id) const;
   Status ReplayGroup(std::string_view key, std::optional<std::string_view> value);
+  // Replaces the group with one that has no members.
+  void ResetUnreadableGroup(std::string_view group_id);
   Status ReplayOffset(Offset offset, ProducerId producer, std::string_view key,
                       std::optional<std::string_view> value);
   Status ReplayLegacyOffset(Offset offset, ProducerId producer, std::string_view key,
@@ -119,7 +131,9 @@ class GroupShard {
     int32_t partition;
   };
   void StoreReplayed(ProducerId producer, const OffsetPlace& place, CommittedOffset offset);
-  void ScheduleExpiry();
+  void ScheduleExpiry(absl::Duration delay);
+  // Ends an operation that may have changed the memory of a group.
+  Effects SettleAndTakeEffects(std::string_view group_id);
 
   ShardCore core_;
   Membership membership_;

@@ -2,7 +2,6 @@
 #include <utility>
 
 #include "broker/coordinator/group_shard.h"
-#include "lib/base/log.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/messages/group_metadata_key.h"
 #include "lib/kafka/messages/group_metadata_value.h"
@@ -13,8 +12,6 @@
 
 namespace dohle::coordinator {
 namespace {
-
-constexpr std::string_view kModule = "coordinator";
 
 std::optional<std::string> Keep(const std::optional<kafka::Text>& text) {
   if (!text) return std::nullopt;
@@ -36,6 +33,34 @@ Member ToMember(const kafka::GroupMetadataValue::MemberMetadata& written, std::s
   return member;
 }
 
+Status InGroup(std::string_view group_id, const Status& problem) {
+  return MakeStatus(problem.code(), "group {:.256}: {}", group_id, Message(problem));
+}
+
+// Decodes a group record into `group`. After an error, `group` must be discarded.
+Status RestoreGroup(std::string_view value_bytes, Group* group) {
+  kafka::GroupMetadataValue value;
+  DOHLE_RETURN_IF_ERROR(kafka::DecodeVersionPrefixed(value_bytes, &value));
+  if (!value.members.empty() && !value.protocol) {
+    return MakeStatus(StatusCode::kDataLoss, "the record has members but no protocol");
+  }
+  std::optional<std::string> protocol_type;
+  if (!value.protocol_type.empty()) protocol_type.emplace(value.protocol_type.view());
+  group->Restore(value.generation, std::move(protocol_type), Keep(value.protocol), Keep(value.leader),
+                 value.current_state_timestamp,
+                 value.members.empty() ? GroupState::kEmpty : GroupState::kStable);
+  for (const auto& written : value.members) {
+    // Earlier versions of Dohle truncated long member ids, which could make them equal.
+    if (group->FindMember(written.member_id) != nullptr ||
+        (written.group_instance_id && group->StaticMemberId(*written.group_instance_id) != nullptr)) {
+      return MakeStatus(StatusCode::kDataLoss, "two members have the same member id or instance id");
+    }
+    group->AddMember(ToMember(written, value.protocol->view()), value.protocol_type);
+  }
+  group->ComputeSubscriptions();
+  return OkStatus();
+}
+
 }  // namespace
 
 Status GroupShard::Replay(Offset offset, ProducerId producer, std::string_view key,
@@ -52,10 +77,7 @@ Status GroupShard::Replay(Offset offset, ProducerId producer, std::string_view k
       break;
   }
   if (const auto foreign = TypeOfForeignRecord(type)) return ReplayForeign(*foreign, key, !value.has_value());
-  log::Warning(kModule,
-               "record type {} at offset {} is unknown and skipped; a newer broker may have written it", type,
-               offset.value());
-  return OkStatus();
+  return MakeStatus(StatusCode::kUnimplemented, "the record type {} is unknown", type);
 }
 
 void GroupShard::StoreReplayed(ProducerId producer, const OffsetPlace& place, CommittedOffset offset) {
@@ -77,7 +99,8 @@ Status GroupShard::ReplayOffset(Offset offset, ProducerId producer, std::string_
     return OkStatus();
   }
   kafka::OffsetCommitValue value;
-  DOHLE_RETURN_IF_ERROR(kafka::DecodeVersionPrefixed(*value_bytes, &value));
+  const Status decoded = kafka::DecodeVersionPrefixed(*value_bytes, &value);
+  if (!decoded.ok()) return InGroup(key.group, decoded);
   CommittedOffset committed;
   committed.offset = value.offset;
   committed.leader_epoch = value.leader_epoch;
@@ -99,7 +122,8 @@ Status GroupShard::ReplayLegacyOffset(Offset offset, ProducerId producer, std::s
     return OkStatus();
   }
   kafka::LegacyOffsetCommitValue value;
-  DOHLE_RETURN_IF_ERROR(kafka::DecodeVersionPrefixed(*value_bytes, &value));
+  const Status decoded = kafka::DecodeVersionPrefixed(*value_bytes, &value);
+  if (!decoded.ok()) return InGroup(key.group, decoded);
   CommittedOffset committed;
   committed.offset = value.offset;
   committed.metadata = value.metadata.view();
@@ -117,26 +141,30 @@ Status GroupShard::ReplayGroup(std::string_view key_bytes, std::optional<std::st
     if (existing != nullptr && existing->foreign_keys.empty()) core_.RemoveGroup(key.group);
     return OkStatus();
   }
-  kafka::GroupMetadataValue value;
-  DOHLE_RETURN_IF_ERROR(kafka::DecodeVersionPrefixed(*value_bytes, &value));
   auto group = std::make_unique<Group>(std::string(key.group.view()), core_.now.wall_ms);
-  if (existing != nullptr) group->foreign_keys = std::move(existing->foreign_keys);
-  std::optional<std::string> protocol_type;
-  if (!value.protocol_type.empty()) protocol_type.emplace(value.protocol_type.view());
-  group->Restore(value.generation, std::move(protocol_type), Keep(value.protocol), Keep(value.leader),
-                 value.current_state_timestamp,
-                 value.members.empty() ? GroupState::kEmpty : GroupState::kStable);
-  const std::string_view protocol = value.protocol ? value.protocol->view() : "";
-  for (const auto& written : value.members) {
-    if (group->FindMember(written.member_id) != nullptr) {
-      return MakeStatus(StatusCode::kDataLoss, "group {} has member {} twice", group->id(),
-                        written.member_id.view());
-    }
-    group->AddMember(ToMember(written, protocol), value.protocol_type);
+  if (const Status restored = RestoreGroup(*value_bytes, group.get()); !restored.ok()) {
+    ResetUnreadableGroup(key.group);
+    return InGroup(key.group, restored);
   }
-  group->ComputeSubscriptions();
+  if (existing != nullptr) group->foreign_keys = std::move(existing->foreign_keys);
   core_.PutGroup(std::move(group));
   return OkStatus();
+}
+
+void GroupShard::ResetUnreadableGroup(std::string_view group_id) {
+  auto group = std::make_unique<Group>(std::string(group_id), core_.now.wall_ms);
+  int32_t generation = 0;
+  std::string protocol_type = "consumer";
+  if (Group* existing = core_.FindGroup(group_id)) {
+    generation = existing->generation();
+    protocol_type = existing->protocol_type().value_or(protocol_type);
+    group->foreign_keys = std::move(existing->foreign_keys);
+  }
+  // With a protocol type and a timestamp, the retention period of the offsets starts now and not at their
+  // commit. The members therefore have time to join again.
+  group->Restore(generation, std::move(protocol_type), std::nullopt, std::nullopt, core_.now.wall_ms,
+                 GroupState::kEmpty);
+  core_.PutGroup(std::move(group));
 }
 
 // Keys of all other groups' records begin with the group's id, strings in the old form.

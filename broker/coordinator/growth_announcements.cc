@@ -1,31 +1,31 @@
 #include "broker/coordinator/growth_announcements.h"
 
 #include <algorithm>
-#include <set>
+#include <map>
 #include <utility>
 
+#include "broker/coordinator/group_limits.h"
 #include "lib/kafka/growth_announcement.h"
 
 namespace dohle::coordinator {
 namespace {
 
-using TopicNames = std::set<std::string, std::less<>>;
-
 // The announced partition count is stored as the reserved group's offset for this partition of the topic.
 constexpr int32_t kAnnouncementPartition = 0;
 // The controller adds at most this many partitions in one request.
 constexpr int64_t kMaxAnnouncedPartitions = 10'000;
-// A write must fit into one batch, so the offsets of a large growth are spread over several writes.
-constexpr size_t kMaxStartOffsetsPerWrite = 100;
+// Commits and joins of all groups look up the reserved group, so its id must be short.
+constexpr size_t kMaxReservedGroupIdBytes = 64;
+// A request adds no further start offsets after it has written this much.
+constexpr size_t kMaxStartOffsetBytesPerRequest = size_t{4} << 20;
 
-// Unlike Group::subscribed_topics(), this includes members that are still waiting for their first generation.
-TopicNames SubscriptionsOfMembers(const Group& group) {
-  TopicNames topics;
-  if (!group.UsesConsumerProtocol()) return topics;
+// Unlike Group::IsSubscribedTo(), this includes members that are still waiting for their first generation.
+std::vector<std::string_view> SubscriptionsOfMembers(const Group& group, SubscriptionParser parser) {
+  if (!group.UsesConsumerProtocol()) return {};
   for (const Member& member : group.members()) {
-    for (const MemberProtocol& protocol : member.protocols) AddSubscribedTopics(protocol.metadata, &topics);
+    for (const MemberProtocol& protocol : member.protocols) parser.AddSubscription(protocol.metadata);
   }
-  return topics;
+  return parser.TakeTopics();
 }
 
 bool BelongsToTopic(const CommittedOffset* offset, const Uuid& topic_id) {
@@ -41,23 +41,44 @@ void GrowthAnnouncements::OnLoaded() {
 }
 
 void GrowthAnnouncements::Announce(const Call& call, const kafka::OffsetCommitRequest& request) {
+  // Every lookup visits all reserved groups, so clients must not be able to create more of them.
+  const std::string reserved_group =
+      reserved_groups_.empty() ? std::string(request.group_id.view()) : *reserved_groups_.begin();
+  // If the request names a topic more than once, the largest partition count applies.
+  std::map<std::string_view, int64_t> counts;
+  for (const auto& topic : request.topics) {
+    int64_t& count = counts[topic.name.view()];
+    for (const auto& partition : topic.partitions) count = std::max(count, partition.committed_offset);
+  }
+  std::map<std::string_view, kafka::ErrorCode> errors;
+  TopicNames growing;
+  for (const auto& topic : request.topics) {
+    const std::string_view name = topic.name.view();
+    if (errors.contains(name)) continue;
+    const kafka::ErrorCode error = Store(call, reserved_group, name, topic.topic_id, counts[name]);
+    errors.emplace(name, error);
+    if (error == kafka::ErrorCode::kNone && FindFuturePartitions(name)) growing.insert(name);
+  }
+  if (!AddStartOffsetsToAllGroups(call, growing)) {
+    for (const std::string_view name : growing) errors[name] = kafka::ErrorCode::kCoordinatorNotAvailable;
+  }
   kafka::OffsetCommitResponse response;
   for (const auto& topic : request.topics) {
     auto& result = response.topics.emplace_back();
     result.name = Own(topic.name);
     result.topic_id = topic.topic_id;
-    for (const auto& partition : topic.partitions) {
-      const kafka::ErrorCode error =
-          Store(request.group_id, topic.name, topic.topic_id, partition.committed_offset);
-      result.partitions.push_back({partition.partition_index, Code(error)});
-    }
+    const int16_t error_code = Code(errors[topic.name.view()]);
+    for (const auto& partition : topic.partitions)
+      result.partitions.push_back({partition.partition_index, error_code});
   }
-  AddStartOffsetsToAllGroups();
   core_.AnswerWhenWritten(call.id, std::move(response));
 }
 
-kafka::ErrorCode GrowthAnnouncements::Store(std::string_view reserved_group, std::string_view topic,
-                                            const Uuid& topic_id, int64_t partition_count) {
+kafka::ErrorCode GrowthAnnouncements::Store(const Call& call, const std::string& reserved_group,
+                                            std::string_view topic, const Uuid& topic_id,
+                                            int64_t partition_count) {
+  if (reserved_groups_.empty() && reserved_group.size() > kMaxReservedGroupIdBytes)
+    return kafka::ErrorCode::kInvalidGroupId;
   const std::optional<TopicLookup::Topic> found = topics_ == nullptr ? std::nullopt : topics_->Find(topic);
   if (!found || found->id != topic_id) return kafka::ErrorCode::kUnknownTopicId;
   if (partition_count <= found->partition_count) return kafka::ErrorCode::kNone;
@@ -68,7 +89,18 @@ kafka::ErrorCode GrowthAnnouncements::Store(std::string_view reserved_group, std
   if (const auto earlier = FindFuturePartitions(topic)) {
     partition_count = std::max<int64_t>(partition_count, earlier->end);
   }
-  if (core_.FindGroup(reserved_group) == nullptr) core_.CreateGroup(reserved_group);
+  if (core_.appended_bytes() >= kMaxStartOffsetBytesPerRequest)
+    return kafka::ErrorCode::kCoordinatorNotAvailable;
+  GroupGrowth growth{.address = call.client_host};
+  growth.offset_bytes = core_.offsets.TopicGrowthBytes(reserved_group, topic) +
+                        core_.offsets.OffsetGrowthBytes(reserved_group, topic, kAnnouncementPartition, 0);
+  Group* group = core_.FindGroup(reserved_group);
+  const Admission admission = group == nullptr ? core_.TryCreateGroup(reserved_group, growth)
+                                               : core_.admission.Reserve(*group, growth);
+  if (admission != Admission::kAdmitted) {
+    core_.admission.ReportRefusal(admission, reserved_group, call.client_host, core_.now.monotonic);
+    return kafka::ErrorCode::kCoordinatorNotAvailable;
+  }
   reserved_groups_.emplace(reserved_group);
   // The record is written even if it is unchanged. The write fails on a broker that has lost the shard
   // without noticing, and such a broker must not confirm the announcement.
@@ -78,24 +110,33 @@ kafka::ErrorCode GrowthAnnouncements::Store(std::string_view reserved_group, std
   return kafka::ErrorCode::kNone;
 }
 
-void GrowthAnnouncements::OnJoin(const kafka::JoinGroupRequest& request) {
-  if (reserved_groups_.empty() || request.protocol_type.view() != "consumer") return;
-  TopicNames topics;
-  for (const auto& protocol : request.protocols) AddSubscribedTopics(protocol.metadata.view(), &topics);
-  for (const std::string& topic : topics) AddStartOffsets(request.group_id, topic);
+SubscriptionParser GrowthAnnouncements::GrowingTopicsParser() const {
+  return SubscriptionParser(
+      [this](std::string_view topic) { return FindFuturePartitions(topic).has_value(); });
 }
 
-void GrowthAnnouncements::OnSync(const kafka::SyncGroupRequest& request) {
+void GrowthAnnouncements::OnJoin(const Call& call, const kafka::JoinGroupRequest& request) {
+  if (reserved_groups_.empty() || request.protocol_type.view() != "consumer") return;
+  SubscriptionParser parser = GrowingTopicsParser();
+  for (const auto& protocol : request.protocols) parser.AddSubscription(protocol.metadata.view());
+  for (const std::string_view topic : parser.TakeTopics()) AddStartOffsets(call, request.group_id, topic);
+}
+
+void GrowthAnnouncements::OnSync(const Call& call, const kafka::SyncGroupRequest& request) {
   if (reserved_groups_.empty()) return;
   // JoinGroup does not wait for its offsets, and their write may have failed.
   const Group* group = core_.FindClassicGroup(request.group_id);
   if (group == nullptr || !group->IsLeader(request.member_id)) return;
-  for (const std::string& topic : SubscriptionsOfMembers(*group)) AddStartOffsets(group->id(), topic);
+  for (const std::string_view topic : SubscriptionsOfMembers(*group, GrowingTopicsParser())) {
+    AddStartOffsets(call, group->id(), topic);
+  }
 }
 
-void GrowthAnnouncements::OnCommit(const kafka::OffsetCommitRequest& request) {
+void GrowthAnnouncements::OnCommit(const Call& call, const kafka::OffsetCommitRequest& request) {
   if (reserved_groups_.empty()) return;
-  for (const auto& topic : request.topics) AddStartOffsets(request.group_id, topic.name);
+  TopicNames topics;
+  for (const auto& topic : request.topics) topics.insert(topic.name.view());
+  for (const std::string_view topic : topics) AddStartOffsets(call, request.group_id, topic);
 }
 
 void GrowthAnnouncements::RemoveCompleted() {
@@ -140,34 +181,66 @@ bool GrowthAnnouncements::HasOffset(std::string_view group_id, std::string_view 
   return BelongsToTopic(core_.offsets.Latest(group_id, topic, partition), topic_id);
 }
 
-void GrowthAnnouncements::AddStartOffsetsToAllGroups() {
+bool GrowthAnnouncements::AddStartOffsetsToAllGroups(const Call& call, const TopicNames& growing) {
+  if (growing.empty()) return true;
+  const auto is_growing = [&growing](std::string_view topic) { return growing.contains(topic); };
   for (const std::string& group_id : core_.GroupIds()) {
     const Group* group = core_.FindGroup(group_id);
     if (group == nullptr) continue;
-    TopicNames consumed = SubscriptionsOfMembers(*group);
+    const std::vector<std::string_view> subscribed =
+        SubscriptionsOfMembers(*group, SubscriptionParser(is_growing));
+    TopicNames consumed(subscribed.begin(), subscribed.end());
     if (const OffsetStore::Topics* offsets = core_.offsets.Find(group_id)) {
       for (const auto& [topic, partitions] : *offsets) {
+        const auto name = growing.find(topic);
+        if (name == growing.end()) continue;
         const std::optional<FuturePartitions> future = FindFuturePartitions(topic);
         const auto is_of_topic = [&future](const auto& entry) {
           return BelongsToTopic(entry.second.Latest(), future->topic_id);
         };
-        if (future && std::any_of(partitions.begin(), partitions.end(), is_of_topic)) consumed.insert(topic);
+        // The key of `offsets` may move when offsets are added, but the name in `growing` does not.
+        if (future && std::any_of(partitions.begin(), partitions.end(), is_of_topic)) consumed.insert(*name);
       }
     }
-    for (const std::string& topic : consumed) AddStartOffsets(group_id, topic);
+    for (const std::string_view topic : consumed) {
+      if (!AddStartOffsets(call, group_id, topic)) return false;
+    }
   }
+  return true;
 }
 
-void GrowthAnnouncements::AddStartOffsets(std::string_view group_id, std::string_view topic) {
+bool GrowthAnnouncements::AddStartOffsets(const Call& call, std::string_view group_id,
+                                          std::string_view topic) {
   const std::optional<FuturePartitions> future = FindFuturePartitions(topic);
-  if (!future || kafka::IsGrowthGroup(group_id) || core_.FindGroup(group_id) == nullptr) return;
+  Group* group = core_.FindGroup(group_id);
+  if (!future || kafka::IsGrowthGroup(group_id) || group == nullptr) return true;
+  // Start offsets are written in ascending order, so a group that has the first and the last one has all of
+  // them.
+  if (HasOffset(group_id, topic, future->topic_id, future->first) &&
+      HasOffset(group_id, topic, future->topic_id, future->end - 1)) {
+    return true;
+  }
   std::vector<Record> records;
-  for (int32_t partition = future->first; partition < future->end; ++partition) {
+  size_t write_bytes = 0;
+  int32_t partition = future->first;
+  for (; partition < future->end && core_.appended_bytes() < kMaxStartOffsetBytesPerRequest; ++partition) {
     if (HasOffset(group_id, topic, future->topic_id, partition)) continue;
+    GroupGrowth growth{.address = call.client_host, .unsolicited = true};
+    growth.offset_bytes = core_.offsets.TopicGrowthBytes(group_id, topic) +
+                          core_.offsets.OffsetGrowthBytes(group_id, topic, partition, 0);
+    if (const Admission admission = core_.admission.Reserve(*group, growth);
+        admission != Admission::kAdmitted) {
+      core_.admission.ReportRefusal(admission, group_id, call.client_host, core_.now.monotonic);
+      break;
+    }
     Put(group_id, topic, partition, future->topic_id, 0, records);
-    if (records.size() == kMaxStartOffsetsPerWrite) core_.AppendRecords(std::exchange(records, {}));
+    write_bytes += records.back().size();
+    if (write_bytes < kSplitWriteBytes) continue;
+    core_.AppendRecords(std::exchange(records, {}));
+    write_bytes = 0;
   }
   if (!records.empty()) core_.AppendRecords(std::move(records));
+  return partition == future->end;
 }
 
 void GrowthAnnouncements::Put(std::string_view group_id, std::string_view topic, int32_t partition,

@@ -6,11 +6,15 @@
 // with the shard. Until the partitions exist, groups that begin to consume the topic get the same offsets.
 // Offsets are only added for partitions that do not exist yet, and an existing offset is never replaced.
 //
+// A shard stores all announcements in one reserved group, with one entry for each topic. The entries and the
+// start offsets are charged to the memory budget, and one request writes only a few megabytes of them.
+//
 // The class is part of a shard's state machine: it acts on a ShardCore and is not thread-safe.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,7 +22,6 @@
 #include "broker/coordinator/membership.h"
 #include "broker/coordinator/partition_log.h"
 #include "broker/coordinator/shard_core.h"
-#include "lib/base/string_map.h"
 #include "lib/kafka/messages/offset_commit_request.h"
 
 namespace dohle::coordinator {
@@ -33,15 +36,18 @@ class GrowthAnnouncements {
 
   // Handles an announcement. The response is sent when all offsets are replicated. It reports
   // UNKNOWN_TOPIC_ID for a topic that this broker does not know yet, and INVALID_PARTITIONS for a larger
-  // growth than the controller accepts. Repeating an announcement is harmless.
+  // growth than the controller accepts. It reports COORDINATOR_NOT_AVAILABLE if not all offsets could be
+  // written, because of the memory budget or of their number. Repeating an announcement is harmless, and
+  // continues with the missing offsets.
   void Announce(const Call& call, const kafka::OffsetCommitRequest& request);
 
   // These calls add the offsets for a group that consumes a topic whose growth is in progress. The group must
   // exist. Call OnSync and OnCommit before the request's own record is appended, so that the request cannot
-  // succeed unless the offsets are stored.
-  void OnJoin(const kafka::JoinGroupRequest& request);
-  void OnSync(const kafka::SyncGroupRequest& request);
-  void OnCommit(const kafka::OffsetCommitRequest& request);
+  // succeed if the write of the offsets fails. Offsets that exceed a limit are left out and the request still
+  // succeeds, because any client can send an announcement and must not be able to stop other groups that way.
+  void OnJoin(const Call& call, const kafka::JoinGroupRequest& request);
+  void OnSync(const Call& call, const kafka::SyncGroupRequest& request);
+  void OnCommit(const Call& call, const kafka::OffsetCommitRequest& request);
 
   // Deletes the announcements of topics that have reached the announced number of partitions.
   void RemoveCompleted();
@@ -54,20 +60,26 @@ class GrowthAnnouncements {
     int32_t end = 0;
   };
 
-  kafka::ErrorCode Store(std::string_view reserved_group, std::string_view topic, const Uuid& topic_id,
-                         int64_t partition_count);
+  using TopicNames = std::set<std::string_view>;
+
+  kafka::ErrorCode Store(const Call& call, const std::string& reserved_group, std::string_view topic,
+                         const Uuid& topic_id, int64_t partition_count);
+  // Returns a parser that collects only the topics whose growth is in progress.
+  SubscriptionParser GrowingTopicsParser() const;
   std::optional<FuturePartitions> FindFuturePartitions(std::string_view topic) const;
   bool HasOffset(std::string_view group_id, std::string_view topic, const Uuid& topic_id,
                  int32_t partition) const;
-  void AddStartOffsetsToAllGroups();
-  void AddStartOffsets(std::string_view group_id, std::string_view topic);
+  // Both functions return false if a limit kept them from adding all offsets.
+  bool AddStartOffsetsToAllGroups(const Call& call, const TopicNames& growing);
+  bool AddStartOffsets(const Call& call, std::string_view group_id, std::string_view topic);
   void Put(std::string_view group_id, std::string_view topic, int32_t partition, const Uuid& topic_id,
            int64_t value, std::vector<Record>& records);
 
   ShardCore& core_;
   const TopicLookup* topics_;
-  // The reserved groups of this shard that may hold announcements. The operator uses one for each shard.
-  StringSet reserved_groups_;
+  // The reserved groups of this shard that may hold announcements. There are several only if the log has
+  // several.
+  std::set<std::string> reserved_groups_;
 };
 
 }  // namespace dohle::coordinator

@@ -169,6 +169,34 @@ TEST_F(GrowthAnnouncementsTest, AnAnnouncementIsConfirmedOnlyIfItIsStored) {
   EXPECT_EQ(Announce(1'000'000), kafka::ErrorCode::kInvalidPartitions);
 }
 
+TEST_F(GrowthAnnouncementsTest, AllAnnouncementsShareOneReservedGroup) {
+  for (int i = 0; i < 10; ++i) {
+    EXPECT_EQ(CommitOffset("__dohle_growth_" + std::to_string(i), kafka::kGrowthPartitionIndex, 3 + i),
+              kafka::ErrorCode::kNone);
+  }
+  EXPECT_EQ(shard_->group_count(), 1u);
+  Subscribe("group", "orders");
+  EXPECT_EQ(OffsetsOf("group").size(), 10u);
+}
+
+TEST_F(GrowthAnnouncementsTest, AnAnnouncementBeyondTheBudgetDoesNotStopCommits) {
+  config_.max_bytes = 256 * 1024;
+  Reload();
+  CommitOffset("group", 0, 7);
+  EXPECT_EQ(Announce(10'000), kafka::ErrorCode::kCoordinatorNotAvailable);
+  EXPECT_LT(shard_->offset_count(), 1000u);
+  EXPECT_EQ(CommitOffset("group", 1, 8), kafka::ErrorCode::kNone);
+  EXPECT_EQ(CommitOffset("new", 1, 8), kafka::ErrorCode::kNone);
+}
+
+TEST_F(GrowthAnnouncementsTest, ALargeAnnouncementIsCompletedByRepeatingIt) {
+  const std::string long_id(1000, 'g');
+  CommitOffset(long_id, 0, 7);
+  EXPECT_EQ(Announce(5000), kafka::ErrorCode::kCoordinatorNotAvailable);
+  EXPECT_EQ(Announce(5000), kafka::ErrorCode::kNone);
+  EXPECT_EQ(OffsetsOf(long_id).size(), 4999u);
+}
+
 TEST_F(GrowthAnnouncementsTest, ARecreatedTopicInheritsNothing) {
   CommitOffset("old", 0, 7);
   Announce(3);

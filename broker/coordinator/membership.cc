@@ -143,7 +143,7 @@ void Membership::Heartbeat(const Call& call, const kafka::HeartbeatRequest& requ
 void Membership::Leave(const Call& call, const kafka::LeaveGroupRequest& request) {
   kafka::LeaveGroupResponse response;
   Group* group = core_.FindClassicGroup(request.group_id);
-  std::string left;
+  size_t left_count = 0;
   for (const auto& who : request.members) {
     auto& result = response.members.emplace_back();
     result.member_id = Own(who.member_id);
@@ -151,17 +151,15 @@ void Membership::Leave(const Call& call, const kafka::LeaveGroupRequest& request
     if (who.group_instance_id) result.group_instance_id = Own(*who.group_instance_id);
     const ErrorCode error = group == nullptr ? ErrorCode::kUnknownMemberId : LeaveOne(*group, who);
     result.error_code = Code(error);
-    if (error == ErrorCode::kNone) left.append(left.empty() ? "" : ", ").append(who.member_id.view());
+    if (error == ErrorCode::kNone) ++left_count;
   }
   if (group == nullptr) {
     core_.Answer(call.id, std::move(response));
     return;
   }
-  const bool any_left = std::any_of(response.members.begin(), response.members.end(),
-                                    [](const auto& result) { return result.error_code == 0; });
-  if (any_left) {
+  if (left_count > 0) {
     if (group->Is(GroupState::kStable) || group->Is(GroupState::kCompletingRebalance)) {
-      PrepareRebalance(*group, fmt::format("members left: {}", left));
+      PrepareRebalance(*group, fmt::format("{} members have left", left_count));
     } else {
       MaybeCompleteJoin(*group);
     }

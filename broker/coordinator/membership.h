@@ -53,6 +53,12 @@ class Membership {
   };
 
   bool AcceptsMember(Group& group, std::string_view member_id) const;
+  void ReserveAndJoin(Group& group, const Call& call, const kafka::JoinGroupRequest& request,
+                      const GroupGrowth& growth);
+  void RefuseJoin(const Call& call, const kafka::JoinGroupRequest& request, Admission refusal);
+  // Removes the oldest pending members other than `spared_id` until at least `bytes` are freed. A client
+  // whose id is removed receives UNKNOWN_MEMBER_ID and joins again.
+  void EvictPendingMembers(Group& group, size_t bytes, std::string_view spared_id);
   void JoinAsNew(Group& group, Joining& joining);
   void JoinAgain(Group& group, Joining& joining);
   void Rejoin(Group& group, Member& member, Joining& joining);
@@ -79,7 +85,7 @@ class Membership {
   kafka::ErrorCode ValidateSync(const Group& group, const kafka::SyncGroupRequest& request) const;
   void SyncWhileCompleting(Group& group, Member& member, const Call& call,
                            const kafka::SyncGroupRequest& request);
-  void StoreAssignment(Group& group, const kafka::SyncGroupRequest& request);
+  void StoreAssignment(Group& group, const Call& call, const kafka::SyncGroupRequest& request);
   void FailSyncs(Group& group, kafka::ErrorCode error);
   void PropagateAssignment(Group& group, const StringMap<std::string>& assignments);
   void RemovePendingSync(Group& group, std::string_view member_id);

@@ -1,9 +1,13 @@
 // JoinGroup: who gets in, under which id, and whether that takes a rebalance.
+#include <algorithm>
 #include <utility>
 
+#include "absl/container/flat_hash_set.h"
+#include "broker/coordinator/group_limits.h"
 #include "broker/coordinator/membership.h"
 #include "lib/base/check.h"
 #include "lib/env/limited_log.h"
+#include "lib/kafka/writer.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -13,12 +17,51 @@ using kafka::ErrorCode;
 constexpr int16_t kFirstVersionWithKnownIds = 4;        // KIP-394
 constexpr int16_t kFirstVersionWithSkipAssignment = 9;  // KIP-814
 
+// A member id consists of a prefix that the client chooses, a dash and a UUID.
+constexpr size_t kMemberIdSuffixBytes = 37;
+
+size_t NewMemberIdSize(const Call& call, const kafka::JoinGroupRequest& request) {
+  const size_t prefix_size =
+      request.group_instance_id ? request.group_instance_id->size() : call.client_id.size();
+  return prefix_size + kMemberIdSuffixBytes;
+}
+
+// Estimates the memory that the request adds to `group`, which is null if the request creates the group.
+size_t JoinGrowthBytes(Group* group, const Call& call, const kafka::JoinGroupRequest& request) {
+  size_t protocol_bytes = 0;
+  for (const auto& protocol : request.protocols) {
+    protocol_bytes += ProtocolBytes(protocol.name.size(), protocol.metadata.size());
+  }
+  const bool has_id = !request.member_id.empty();
+  const Member* existing = nullptr;
+  if (group != nullptr && has_id) {
+    existing = group->FindMember(request.member_id);
+    // The request of an unknown member fails and stores nothing.
+    if (existing == nullptr && !group->pending_joins().contains(request.member_id.view())) return 0;
+  } else if (group != nullptr && request.group_instance_id) {
+    if (const std::string* id = group->StaticMemberId(*request.group_instance_id))
+      existing = group->FindMember(*id);
+  }
+  if (existing != nullptr)
+    return protocol_bytes - std::min(protocol_bytes, ProtocolBytes(existing->protocols));
+  const size_t id_size = has_id ? request.member_id.size() : NewMemberIdSize(call, request);
+  if (!has_id && !request.group_instance_id && call.version >= kFirstVersionWithKnownIds) {
+    return PendingMemberBytes(request.group_id.size(), id_size);
+  }
+  const bool is_first_member = group == nullptr || group->members().empty();
+  return MemberBytes(request.group_id.size(), id_size, call.client_id.size() + call.client_host.size()) +
+         protocol_bytes + (is_first_member ? ProtocolTypeBytes(request.protocol_type.size()) : 0);
+}
+
+// If the request names a protocol more than once, only the first entry counts.
 std::vector<MemberProtocol> ToProtocols(const kafka::JoinGroupRequest& request) {
   std::vector<MemberProtocol> protocols;
-  protocols.reserve(request.protocols.size());
+  absl::flat_hash_set<kafka::Text> names;
   for (const auto& protocol : request.protocols) {
+    if (!names.insert(kafka::Text(protocol.name.view())).second) continue;
     protocols.push_back({std::string(protocol.name.view()), std::string(protocol.metadata.view())});
   }
+  protocols.shrink_to_fit();
   return protocols;
 }
 
@@ -31,6 +74,12 @@ std::string_view Reason(const kafka::JoinGroupRequest& request) {
 void Membership::Join(const Call& call, const kafka::JoinGroupRequest& request) {
   const std::string_view group_id = request.group_id;
   const bool is_new_member = request.member_id.empty();
+  if (is_new_member && NewMemberIdSize(call, request) > kafka::kMaxStringBytes) {
+    // The member id would fit neither into the response nor into the group's record. Apache Kafka fails to
+    // encode its response and returns the same error.
+    core_.Answer(call.id, JoinError("", ErrorCode::kUnknownServerError));
+    return;
+  }
   std::vector<Record> records;
   Group* group = core_.FindGroup(group_id);
   if (group != nullptr && group->type != GroupType::kClassic) {
@@ -45,21 +94,22 @@ void Membership::Join(const Call& call, const kafka::JoinGroupRequest& request) 
     group = nullptr;
   }
   const bool is_new_group = group == nullptr;
+  const GroupGrowth growth{.address = call.client_host,
+                           .member_bytes = JoinGrowthBytes(group, call, request)};
   if (is_new_group) {
     if (!is_new_member) {
       core_.Answer(call.id, JoinError(request.member_id, ErrorCode::kUnknownMemberId));
       return;
     }
-    group = &core_.CreateGroup(group_id);
+    const Admission admission = core_.TryCreateGroup(group_id, growth);
+    if (admission != Admission::kAdmitted) return RefuseJoin(call, request, admission);
+    group = core_.FindGroup(group_id);
   }
   if (!AcceptsMember(*group, request.member_id)) {
     if (!is_new_member) Remove(*group, request.member_id);
     core_.Answer(call.id, JoinError("", ErrorCode::kGroupMaxSizeReached));
   } else {
-    // Version 0 has one time-out for both.
-    Joining joining{call, request, ToProtocols(request),
-                    call.version == 0 ? request.session_timeout_ms : request.rebalance_timeout_ms};
-    is_new_member ? JoinAsNew(*group, joining) : JoinAgain(*group, joining);
+    ReserveAndJoin(*group, call, request, growth);
   }
   if (is_new_group) {
     records.push_back(EmptyGroupRecord(*group));
@@ -67,6 +117,37 @@ void Membership::Join(const Call& call, const kafka::JoinGroupRequest& request) 
       // If the write failed for good the group is gone, and who waits in it has been told.
       if (error == ErrorCode::kRequestTimedOut) core_.Answer(id, JoinError("", ToGroupError(error)));
     });
+  }
+}
+
+void Membership::ReserveAndJoin(Group& group, const Call& call, const kafka::JoinGroupRequest& request,
+                                const GroupGrowth& growth) {
+  Admission admission = core_.admission.Reserve(group, growth);
+  if (admission != Admission::kAdmitted && group.pending_bytes() >= growth.member_bytes) {
+    // Ids that clients have requested and never used must not keep real members out of the group.
+    EvictPendingMembers(group, growth.member_bytes, request.member_id);
+    admission = core_.admission.Reserve(group, growth);
+  }
+  if (admission != Admission::kAdmitted) return RefuseJoin(call, request, admission);
+  // Version 0 has no rebalance timeout and uses the session timeout instead.
+  Joining joining{call, request, ToProtocols(request),
+                  call.version == 0 ? request.session_timeout_ms : request.rebalance_timeout_ms};
+  request.member_id.empty() ? JoinAsNew(group, joining) : JoinAgain(group, joining);
+}
+
+void Membership::RefuseJoin(const Call& call, const kafka::JoinGroupRequest& request, Admission refusal) {
+  core_.admission.ReportRefusal(refusal, request.group_id, call.client_host, core_.now.monotonic);
+  const ErrorCode error = refusal == Admission::kGroupFull ? ErrorCode::kGroupMaxSizeReached
+                                                           : ErrorCode::kCoordinatorNotAvailable;
+  core_.Answer(call.id, JoinError(request.member_id, error));
+}
+
+void Membership::EvictPendingMembers(Group& group, size_t bytes, std::string_view spared_id) {
+  const size_t bytes_before = group.pending_bytes();
+  auto oldest = group.pending_joins_by_age().begin();
+  while (oldest != group.pending_joins_by_age().end() && bytes_before - group.pending_bytes() < bytes) {
+    const std::string id = (oldest++)->second;
+    if (id != spared_id) Remove(group, id);
   }
 }
 
@@ -115,10 +196,11 @@ void Membership::JoinAsNew(Group& group, Joining& joining) {
 }
 
 void Membership::RequireMemberId(Group& group, const Joining& joining, std::string member_id) {
+  if (group.pending_joins().size() >= kMaxPendingMembers) EvictPendingMembers(group, 1, "");
   const TimerId timer = core_.timers.Schedule(In(joining.request.session_timeout_ms),
                                               {TimerKind::kHeartbeat, group.id(), member_id});
   core_.Answer(joining.call.id, JoinError(member_id, ErrorCode::kMemberIdRequired));
-  group.pending_joins().emplace(std::move(member_id), timer);
+  group.AddPendingMember(std::move(member_id), timer);
 }
 
 void Membership::JoinAgain(Group& group, Joining& joining) {
@@ -287,6 +369,7 @@ void Membership::StoreReplacedMember(Group& group, const Joining& joining, const
                           OnReplacedMemberStored(*stored, request, version, new_id, old_leader);
                         } else {
                           RevertReplacedMember(*stored, request, new_id, old, old_leader, error);
+                          core_.admission.Settle(*stored);
                         }
                       });
 }

@@ -1,4 +1,5 @@
 // SyncGroup: the leader's assignment is stored, then everybody gets their part.
+#include <algorithm>
 #include <utility>
 
 #include "broker/coordinator/membership.h"
@@ -71,15 +72,32 @@ void Membership::SyncWhileCompleting(Group& group, Member& member, const Call& c
   }
   member.awaiting_sync = call.id;
   RemovePendingSync(group, member.id);
-  if (group.IsLeader(member.id)) StoreAssignment(group, request);
+  if (group.IsLeader(member.id)) StoreAssignment(group, call, request);
 }
 
-void Membership::StoreAssignment(Group& group, const kafka::SyncGroupRequest& request) {
-  StringMap<std::string> assignments;
+void Membership::StoreAssignment(Group& group, const Call& call, const kafka::SyncGroupRequest& request) {
+  // The last entry for a member counts, and entries for unknown members are ignored.
+  StringMap<std::string_view> requested;
   for (const auto& assigned : request.assignments) {
-    assignments.insert_or_assign(std::string(assigned.member_id.view()),
-                                 std::string(assigned.assignment.view()));
+    if (const Member* member = group.FindMember(assigned.member_id))
+      requested[member->id] = assigned.assignment.view();
   }
+  size_t old_bytes = 0;
+  size_t new_bytes = 0;
+  for (const Member& member : group.members()) old_bytes += member.assignment.size();
+  for (const auto& [id, assignment] : requested) new_bytes += assignment.size();
+  const GroupGrowth growth{.address = call.client_host,
+                           .member_bytes = new_bytes - std::min(new_bytes, old_bytes)};
+  if (const Admission admission = core_.admission.Reserve(group, growth); admission != Admission::kAdmitted) {
+    core_.admission.ReportRefusal(admission, group.id(), call.client_host, core_.now.monotonic);
+    // UNKNOWN_SERVER_ERROR is Apache Kafka's error for an assignment that is too large to be stored.
+    FailSyncs(group, admission == Admission::kGroupFull ? ErrorCode::kUnknownServerError
+                                                        : ErrorCode::kCoordinatorNotAvailable);
+    PrepareRebalance(group, "the assignment exceeds a memory limit");
+    return;
+  }
+  StringMap<std::string> assignments;
+  for (const auto& [id, assignment] : requested) assignments.emplace(id, std::string(assignment));
   std::vector<Record> records;
   records.push_back(GroupRecord(group, assignments));
   core_.AppendRecords(std::move(records), [this, group_id = group.id(), generation = group.generation(),
@@ -93,16 +111,17 @@ void Membership::StoreAssignment(Group& group, const kafka::SyncGroupRequest& re
     if (error != ErrorCode::kNone) {
       FailSyncs(*stored, ToGroupError(error));
       PrepareRebalance(*stored, "the assignment could not be stored");
-      return;
+    } else {
+      PropagateAssignment(*stored, assignments);
+      stored->TransitionTo(GroupState::kStable, core_.now.wall_ms);
     }
-    PropagateAssignment(*stored, assignments);
-    stored->TransitionTo(GroupState::kStable, core_.now.wall_ms);
+    core_.admission.Settle(*stored);
   });
 }
 
 void Membership::FailSyncs(Group& group, ErrorCode error) {
   for (Member& member : group.members()) {
-    member.assignment.clear();
+    group.SetAssignment(member, "");
     const auto waiting = std::exchange(member.awaiting_sync, std::nullopt);
     if (!waiting) continue;
     core_.Answer(*waiting, SyncError(error));
@@ -113,7 +132,7 @@ void Membership::FailSyncs(Group& group, ErrorCode error) {
 void Membership::PropagateAssignment(Group& group, const StringMap<std::string>& assignments) {
   for (Member& member : group.members()) {
     const auto assigned = assignments.find(member.id);
-    member.assignment = assigned == assignments.end() ? "" : assigned->second;
+    group.SetAssignment(member, assigned == assignments.end() ? std::string_view() : assigned->second);
     const auto waiting = std::exchange(member.awaiting_sync, std::nullopt);
     if (!waiting) continue;
     kafka::SyncGroupResponse response;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "broker/coordinator/shrink_table.h"
+
 namespace dohle::coordinator {
 namespace {
 
@@ -13,13 +15,50 @@ V& FindOrCreate(StringMap<V>& map, std::string_view key) {
   return map.try_emplace(std::string(key)).first->second;
 }
 
+size_t TopicBytes(std::string_view topic) { return 48 + topic.size(); }
+
+size_t OffsetBytes(std::string_view group, size_t metadata_size) {
+  // Deleting an offset temporarily takes three copies of the group id. This matters only for unusually long
+  // ids.
+  constexpr size_t kOrdinaryGroupIdBytes = 256;
+  const size_t excess_bytes = group.size() > kOrdinaryGroupIdBytes ? group.size() - kOrdinaryGroupIdBytes : 0;
+  return 224 + metadata_size + 3 * excess_bytes;
+}
+
+size_t LatestBytes(std::string_view group, const Versioned<CommittedOffset>& slot) {
+  const CommittedOffset* offset = slot.Latest();
+  return offset == nullptr ? 0 : OffsetBytes(group, offset->metadata.size());
+}
+
 }  // namespace
+
+size_t OffsetStore::BytesOf(std::string_view group) const {
+  const auto found = groups_.find(group);
+  return found == groups_.end() ? 0 : found->second.bytes;
+}
+
+size_t OffsetStore::TopicGrowthBytes(std::string_view group, std::string_view topic) const {
+  const Topics* topics = Find(group);
+  return topics != nullptr && topics->contains(topic) ? 0 : TopicBytes(topic);
+}
+
+size_t OffsetStore::OffsetGrowthBytes(std::string_view group, std::string_view topic, int32_t partition,
+                                      size_t metadata_size) const {
+  const CommittedOffset* existing = Latest(group, topic, partition);
+  if (existing == nullptr) return OffsetBytes(group, metadata_size);
+  return metadata_size > existing->metadata.size() ? metadata_size - existing->metadata.size() : 0;
+}
 
 void OffsetStore::Put(std::string_view group, std::string_view topic, int32_t partition,
                       CommittedOffset offset, WritePosition position) {
-  Versioned<CommittedOffset>& slot = FindOrCreate(FindOrCreate(groups_, group), topic)[partition];
+  StoredGroup& stored = FindOrCreate(groups_, group);
+  Partitions& partitions = FindOrCreate(stored.topics, topic);
+  if (partitions.empty()) stored.bytes += TopicBytes(topic);
+  Versioned<CommittedOffset>& slot = partitions[partition];
   if (slot.Latest() == nullptr) ++size_;
+  stored.bytes -= LatestBytes(group, slot);
   slot.Set(std::move(offset), position);
+  stored.bytes += LatestBytes(group, slot);
 }
 
 void OffsetStore::Erase(std::string_view group, std::string_view topic, int32_t partition,
@@ -28,6 +67,7 @@ void OffsetStore::Erase(std::string_view group, std::string_view topic, int32_t 
   Versioned<CommittedOffset>* slot = FindSlot(key);
   if (slot != nullptr && slot->Latest() != nullptr) {
     --size_;
+    groups_.find(group)->second.bytes -= LatestBytes(group, *slot);
     slot->Set(std::nullopt, position);
   }
   if (position != kLoaded) return;
@@ -37,7 +77,7 @@ void OffsetStore::Erase(std::string_view group, std::string_view topic, int32_t 
 
 const OffsetStore::Topics* OffsetStore::Find(std::string_view group) const {
   const auto found = groups_.find(group);
-  return found == groups_.end() ? nullptr : &found->second;
+  return found == groups_.end() ? nullptr : &found->second.topics;
 }
 
 const CommittedOffset* OffsetStore::Latest(std::string_view group, std::string_view topic,
@@ -62,24 +102,29 @@ bool OffsetStore::HasAny(std::string_view group) const {
 }
 
 Versioned<CommittedOffset>* OffsetStore::FindSlot(const OffsetKey& key) {
-  const auto topics = groups_.find(key.group);
-  if (topics == groups_.end()) return nullptr;
-  const auto partitions = topics->second.find(key.topic);
-  if (partitions == topics->second.end()) return nullptr;
+  const auto group = groups_.find(key.group);
+  if (group == groups_.end()) return nullptr;
+  const auto partitions = group->second.topics.find(key.topic);
+  if (partitions == group->second.topics.end()) return nullptr;
   const auto slot = partitions->second.find(key.partition);
   return slot == partitions->second.end() ? nullptr : &slot->second;
 }
 
 void OffsetStore::DropIfVacant(const OffsetKey& key) {
-  const auto topics = groups_.find(key.group);
-  if (topics == groups_.end()) return;
-  const auto partitions = topics->second.find(key.topic);
-  if (partitions == topics->second.end()) return;
+  const auto group = groups_.find(key.group);
+  if (group == groups_.end()) return;
+  Topics& topics = group->second.topics;
+  const auto partitions = topics.find(key.topic);
+  if (partitions == topics.end()) return;
   const auto slot = partitions->second.find(key.partition);
   if (slot == partitions->second.end() || !slot->second.vacant()) return;
   partitions->second.erase(slot);
-  if (partitions->second.empty()) topics->second.erase(partitions);
-  if (topics->second.empty()) groups_.erase(topics);
+  ShrinkIfSparse(partitions->second);
+  if (!partitions->second.empty()) return;
+  group->second.bytes -= TopicBytes(key.topic);
+  topics.erase(partitions);
+  ShrinkIfSparse(topics);
+  if (topics.empty()) groups_.erase(group);
 }
 
 void OffsetStore::Commit(const OffsetKey& key, WritePosition committed, int64_t record_offset) {
@@ -104,7 +149,10 @@ void OffsetStore::Revert(const OffsetKey& key, WritePosition committed) {
   Versioned<CommittedOffset>* slot = FindSlot(key);
   if (slot == nullptr) return;
   const bool was_there = slot->Latest() != nullptr;
+  size_t& group_bytes = groups_.find(key.group)->second.bytes;
+  group_bytes -= LatestBytes(key.group, *slot);
   slot->Revert(committed, [](const CommittedOffset&) {});
+  group_bytes += LatestBytes(key.group, *slot);
   const bool is_there = slot->Latest() != nullptr;
   if (was_there && !is_there) --size_;
   if (!was_there && is_there) ++size_;

@@ -47,6 +47,10 @@ class OffsetStore {
  public:
   using Partitions = absl::flat_hash_map<int32_t, Versioned<CommittedOffset>>;
   using Topics = StringMap<Partitions>;
+  struct StoredGroup {
+    Topics topics;
+    size_t bytes = 0;  // The estimated memory of the topics and of the newest version of each offset.
+  };
 
   void Put(std::string_view group, std::string_view topic, int32_t partition, CommittedOffset offset,
            WritePosition position);
@@ -58,7 +62,16 @@ class OffsetStore {
   const Topics* Find(std::string_view group) const;
   const CommittedOffset* Latest(std::string_view group, std::string_view topic, int32_t partition) const;
   bool HasAny(std::string_view group) const;  // newest versions
-  const StringMap<Topics>& groups() const { return groups_; }
+  const StringMap<StoredGroup>& groups() const { return groups_; }
+
+  // Returns the estimated memory of a group's offsets.
+  size_t BytesOf(std::string_view group) const;
+  // Returns how much BytesOf() grows, apart from the offsets themselves, if the group commits to `topic`.
+  size_t TopicGrowthBytes(std::string_view group, std::string_view topic) const;
+  // Returns how much BytesOf() grows if the group commits an offset with `metadata_size` bytes of metadata.
+  // The result is 0 if the offset replaces one that is at least as large.
+  size_t OffsetGrowthBytes(std::string_view group, std::string_view topic, int32_t partition,
+                           size_t metadata_size) const;
 
   // `record_offset`: where the version of `committed` was written.
   void Commit(const OffsetKey& key, WritePosition committed, int64_t record_offset);
@@ -83,7 +96,7 @@ class OffsetStore {
   void DropIfVacant(const OffsetKey& key);
   void ForgetOpen(const OffsetKey& key);
 
-  StringMap<Topics> groups_;
+  StringMap<StoredGroup> groups_;
   size_t size_ = 0;
   std::map<ProducerId, std::map<OffsetKey, CommittedOffset>> transactional_;
   std::map<OffsetKey, std::set<ProducerId>> open_;

@@ -13,6 +13,7 @@
 #include "lib/kafka/control_record.h"
 #include "lib/kafka/messages/consumer_group_metadata_key.h"
 #include "lib/kafka/messages/group_metadata_key.h"
+#include "lib/kafka/messages/group_metadata_value.h"
 #include "lib/kafka/messages/offset_commit_key.h"
 #include "lib/kafka/record.h"
 #include "lib/kafka/record_batch_builder.h"
@@ -217,7 +218,55 @@ TEST(Replay, RefusesWhatCantBeRead) {
   const std::string key("\0\1\0", 3);
   EXPECT_FALSE(shard.Replay(Offset(0), kNoProducerId, key, std::nullopt).ok());
   EXPECT_FALSE(shard.Replay(Offset(0), kNoProducerId, OffsetTombstone("g", "t", 0).key, "\x7f\x7f").ok());
-  EXPECT_TRUE(shard.Replay(Offset(0), kNoProducerId, std::string("\x7f\0", 2), "future").ok());
+  EXPECT_FALSE(shard.Replay(Offset(0), kNoProducerId, std::string("\x7f\0", 2), "future").ok());
+}
+
+Record GroupRecordWithMembers(std::string_view group_id, const std::vector<std::string_view>& member_ids) {
+  kafka::GroupMetadataValue value;
+  value.protocol_type = "consumer";
+  value.protocol = "range";
+  for (const std::string_view id : member_ids) value.members.emplace_back().member_id = id;
+  return {GroupTombstone(group_id).key, kafka::EncodeVersionPrefixed(value, 3)};
+}
+
+TEST(Replay, AnUnreadableRecordAffectsOnlyItsGroup) {
+  CommittedOffset offset;
+  offset.offset = 7;
+  const Record commit = OffsetRecord("g", "t", 0, offset);
+  const std::vector<Record> unreadable_records = {
+      GroupRecordWithMembers("g", {"twin", "twin"}),
+      {GroupTombstone("g").key, std::string("\0\3x", 3)},  // The value is truncated.
+      {GroupTombstone("g").key, "\x7f\x7f"},               // The version is unknown.
+      {commit.key, "\x7f\x7f"},
+      {std::string("\0\1\0", 3), "value"},  // The key is truncated.
+      {"\x7f\x7f", "value"},                // The record type is unknown.
+  };
+  for (const Record& record : unreadable_records) {
+    GroupConfig config;
+    CountingRandom random;
+    GroupShard shard(config, random);
+    const Instant now{1'795'252'200'000, env::MonotonicTime()};
+    shard.StartLoading(now);
+    UnreadableRecords unreadable;
+    const std::string log = EncodeBatch(
+        {GroupRecordWithMembers("g", {"old"}), commit, record, GroupRecordWithMembers("h", {"m"})}, 1);
+    ASSERT_TRUE(ReplayBatches(log, &shard, &unreadable).ok());
+    shard.OnLoaded(now);
+    EXPECT_EQ(unreadable.count, 1u);
+    EXPECT_EQ(shard.Describe("h", 6).members.size(), 1u);
+    EXPECT_EQ(shard.Describe("g", 6).members.size(), record.key == GroupTombstone("g").key ? 0u : 1u);
+    EXPECT_TRUE(shard.Expire(now).writes.empty()) << "the old offset must not expire at once";
+    EXPECT_EQ(CommittedIn(shard), 7);
+  }
+}
+
+TEST(GroupRecords, FailInsteadOfTruncatingAValue) {
+  CommittedOffset offset;
+  EXPECT_FALSE(OffsetRecord(std::string(32'767, 'g'), "t", 0, offset).encoding_failed);
+  EXPECT_TRUE(OffsetRecord(std::string(32'768, 'g'), "t", 0, offset).encoding_failed);
+  EXPECT_TRUE(GroupTombstone(std::string(32'768, 'g')).encoding_failed);
+  offset.metadata.assign(32'768, 'x');
+  EXPECT_TRUE(OffsetRecord("g", "t", 0, offset).encoding_failed);
 }
 
 // A life of random requests, writes that fail and shards that move: nobody waits forever, and the log leads

@@ -20,29 +20,45 @@ Status ReplayControl(const kafka::RecordBatchView& batch, std::string_view key, 
   return OkStatus();
 }
 
+Status ReplayRecord(const kafka::RecordBatchView& batch, const kafka::Record& record, GroupShard* shard) {
+  if (!record.key) return MakeStatus(StatusCode::kDataLoss, "the record has no key");
+  if (batch.is_control()) return ReplayControl(batch, *record.key, shard);
+  return shard->Replay(record.offset, batch.producer_id(), *record.key, record.value);
+}
+
+// Returns an error if the rest of the batch cannot be split into records.
+Status ReplayBatch(const kafka::RecordBatchView& batch, GroupShard* shard, UnreadableRecords* unreadable) {
+  DOHLE_RETURN_IF_ERROR(kafka::CheckHeader(batch));
+  DOHLE_ASSIGN_OR_RETURN(kafka::RecordReader reader, kafka::RecordReader::Open(batch, kMaxDecompressedBatch));
+  kafka::Record record;
+  while (reader.Next(&record)) {
+    const Status replayed = ReplayRecord(batch, record, shard);
+    if (!replayed.ok() && unreadable != nullptr) unreadable->Add(record.offset, replayed);
+  }
+  return reader.status();
+}
+
 }  // namespace
 
-Status ReplayBatches(std::string_view batches, GroupShard* shard) {
+void UnreadableRecords::Add(Offset offset, const Status& problem) {
+  constexpr size_t kMaxExamples = 5;
+  ++count;
+  if (examples.size() < kMaxExamples) {
+    examples.push_back(fmt::format("offset {}: {}", offset.value(), Message(problem)));
+  }
+}
+
+Status ReplayBatches(std::string_view batches, GroupShard* shard, UnreadableRecords* unreadable) {
   kafka::BatchCursor cursor(batches);
-  kafka::Record record;
   while (const auto batch = cursor.Next()) {
     DOHLE_RETURN_IF_ERROR(kafka::CheckCrc(*batch));
-    DOHLE_RETURN_IF_ERROR(kafka::CheckHeader(*batch));
-    DOHLE_ASSIGN_OR_RETURN(kafka::RecordReader reader,
-                           kafka::RecordReader::Open(*batch, kMaxDecompressedBatch));
-    while (reader.Next(&record)) {
-      if (!record.key)
-        return MakeStatus(StatusCode::kDataLoss, "record {} has no key", record.offset.value());
-      if (batch->is_control()) {
-        DOHLE_RETURN_IF_ERROR(ReplayControl(*batch, *record.key, shard));
-        continue;
-      }
-      const Status replayed = shard->Replay(record.offset, batch->producer_id(), *record.key, record.value);
-      if (!replayed.ok()) {
-        return MakeStatus(StatusCode::kDataLoss, "record {}: {}", record.offset.value(), Message(replayed));
-      }
+    // The checksum does not cover the base offset, so an impossible value means that this copy is damaged.
+    const int64_t base_offset = batch->base_offset().value();
+    if (base_offset < 0 || base_offset >= INT64_MAX - INT32_MAX) {
+      return MakeStatus(StatusCode::kDataLoss, "a batch has the impossible base offset {}", base_offset);
     }
-    DOHLE_RETURN_IF_ERROR(reader.status());
+    const Status replayed = ReplayBatch(*batch, shard, unreadable);
+    if (!replayed.ok() && unreadable != nullptr) unreadable->Add(batch->base_offset(), replayed);
   }
   DOHLE_RETURN_IF_ERROR(cursor.status());
   if (!cursor.rest().empty()) return MakeStatus(StatusCode::kDataLoss, "the last batch is cut off");

@@ -40,6 +40,23 @@ Group& ShardCore::CreateGroup(std::string_view id) {
   return PutGroup(std::make_unique<Group>(std::string(id), now.wall_ms));
 }
 
+Admission ShardCore::TryCreateGroup(std::string_view id, const GroupGrowth& growth) {
+  auto group = std::make_unique<Group>(std::string(id), now.wall_ms);
+  const Admission result = admission.Reserve(*group, growth);
+  if (result == Admission::kAdmitted) PutGroup(std::move(group));
+  return result;
+}
+
+void ShardCore::SettleGroup(std::string_view id) {
+  if (Group* group = FindGroup(id)) admission.Settle(*group);
+}
+
+void ShardCore::SettleGroupsOf(const std::vector<TouchedOffset>& touched) {
+  for (size_t i = 0; i < touched.size(); ++i) {
+    if (i == 0 || touched[i].key.group != touched[i - 1].key.group) SettleGroup(touched[i].key.group);
+  }
+}
+
 Group& ShardCore::PutGroup(std::unique_ptr<Group> group) {
   Group& added = *group;
   groups_[added.id()].Set(std::move(group), next_position());
@@ -101,6 +118,7 @@ void ShardCore::AppendRecords(std::vector<Record> records, Continuation continua
   write.touched = std::exchange(touched_, {});
   write.continuation = std::move(continuation);
   write.deadline = WriteDeadline();
+  for (const Record& record : records) appended_bytes_ += record.size();
   effects_.writes.push_back({write.position, std::move(records)});
 }
 
@@ -133,6 +151,7 @@ void ShardCore::OnWritten(WritePosition position, int64_t base_offset) {
       found->second.Commit(committed_);
       if (found->second.vacant()) groups_.erase(found);
     }
+    SettleGroupsOf(write.touched.offsets);
     base_offset += static_cast<int64_t>(write.record_count);
     Conclude(write, ErrorCode::kNone);
   }
@@ -147,6 +166,7 @@ void ShardCore::Revert(const Touched& touched, WritePosition last, ErrorCode err
         last, [this, error](std::unique_ptr<Group>& group) { DropGroup(*group, ToGroupError(error)); });
     if (found->second.vacant()) groups_.erase(found);
   }
+  SettleGroupsOf(touched.offsets);
 }
 
 void ShardCore::OnWriteFailed(ErrorCode error) {

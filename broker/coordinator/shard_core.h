@@ -14,6 +14,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "broker/coordinator/group.h"
+#include "broker/coordinator/group_admission.h"
 #include "broker/coordinator/group_config.h"
 #include "broker/coordinator/group_records.h"
 #include "broker/coordinator/offset_store.h"
@@ -47,21 +48,27 @@ class ShardCore {
   // Told how its write went: kNone, or what the append failed with.
   using Continuation = absl::AnyInvocable<void(kafka::ErrorCode)>;
 
-  ShardCore(const GroupConfig& with_config, env::Random& with_random)
-      : config(with_config), random(with_random) {}
+  ShardCore(const GroupConfig& with_config, env::Random& with_random, std::shared_ptr<GroupBudget> budget)
+      : config(with_config), random(with_random), admission(with_config, offsets, std::move(budget)) {}
 
   const GroupConfig& config;
   env::Random& random;
   Instant now;  // of the operation that runs
   TimerQueue timers;
   OffsetStore offsets;
+  GroupAdmission admission;
 
   // Groups. A group lives at a stable address until it is removed and that is committed.
   Group* FindGroup(std::string_view id);
   Group* FindClassicGroup(std::string_view id);
   // As committed: without groups whose first record is still on its way, with those whose tombstone is.
   const Group* FindCommittedGroup(std::string_view id) const;
+  // Creates a group regardless of the memory limits. Use it only while loading.
   Group& CreateGroup(std::string_view id);
+  // Creates a group if memory can be reserved for it and for `growth`. It replaces any group of the same id.
+  Admission TryCreateGroup(std::string_view id, const GroupGrowth& growth);
+  // Calls GroupAdmission::Settle() if the group exists.
+  void SettleGroup(std::string_view id);
   // Takes the place of what there is.
   Group& PutGroup(std::unique_ptr<Group> group);
   void RemoveGroup(std::string_view id);
@@ -98,7 +105,13 @@ class ShardCore {
   // Answers whoever waits in a group that is no more.
   void DropGroup(Group& group, kafka::ErrorCode error);
 
-  Effects TakeEffects() { return std::exchange(effects_, {}); }
+  // Returns the size of the records that the running operation has appended so far.
+  size_t appended_bytes() const { return appended_bytes_; }
+  // Ends the running operation.
+  Effects TakeEffects() {
+    appended_bytes_ = 0;
+    return std::exchange(effects_, {});
+  }
 
  private:
   struct TouchedOffset {
@@ -121,6 +134,7 @@ class ShardCore {
 
   WritePosition next_position() const { return loading_ ? kLoaded : last_position_ + 1; }
   void Conclude(PendingWrite& write, kafka::ErrorCode error);
+  void SettleGroupsOf(const std::vector<TouchedOffset>& touched);
   // To what was written up to `last`.
   void Revert(const Touched& touched, WritePosition last, kafka::ErrorCode error);
   env::MonotonicTime WriteDeadline() const {
@@ -135,6 +149,7 @@ class ShardCore {
   WritePosition last_position_ = 0;
   WritePosition committed_ = 0;
   Effects effects_;
+  size_t appended_bytes_ = 0;
 };
 
 }  // namespace dohle::coordinator

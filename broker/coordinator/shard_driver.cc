@@ -1,5 +1,6 @@
 #include "broker/coordinator/shard_driver.h"
 
+#include <algorithm>
 #include <iterator>
 #include <map>
 
@@ -15,7 +16,12 @@ namespace {
 using kafka::ErrorCode;
 
 constexpr std::string_view kModule = "coordinator";
-constexpr absl::Duration kLoadRetryDelay = absl::Seconds(1);
+constexpr absl::Duration kFirstLoadRetryDelay = absl::Seconds(1);
+constexpr absl::Duration kMaxLoadRetryDelay = absl::Seconds(15);
+// Larger writes may fill only half of the queue, so that they cannot crowd out ordinary commits.
+constexpr size_t kLargeWriteBytes = 64 * 1024;
+// Compression runs in the lane, so the driver does not try whether it would make a much larger write fit.
+constexpr size_t kMaxCompressibleWriteBytes = size_t{8} << 20;
 
 ErrorCode FromAppend(const Status& status) {
   switch (status.code()) {
@@ -43,6 +49,18 @@ size_t SizeOf(const Write& write) {
   return size;
 }
 
+void LogUnreadableRecords(PartitionIndex partition, const UnreadableRecords& unreadable) {
+  std::string examples;
+  for (const std::string& example : unreadable.examples)
+    examples.append(examples.empty() ? "" : "; ").append(example);
+  log::Warning(
+      kModule,
+      "Skipped {} unreadable records in partition {} of __consumer_offsets. The affected groups keep their "
+      "last readable offsets, and their members may have to join again. A newer broker may have written "
+      "these records. The first ones are: {}",
+      unreadable.count, partition.value(), examples);
+}
+
 }  // namespace
 
 void ShardDriver::Elect(LeaderEpoch epoch) {
@@ -57,42 +75,56 @@ void ShardDriver::Delete() { env::Spawn(parts_.executor, RunResignation(shared_f
 
 env::Task<void> ShardDriver::RunElection(std::shared_ptr<ShardDriver> self, LeaderEpoch epoch) {
   uint64_t incarnation = 0;
+  Afterwards afterwards;
   {
     env::LaneGuard in_lane = co_await self->lane_.Enter();
     if (self->stopped_ || epoch < self->epoch_) co_return;
+    // One metadata update can span several elections. If an epoch was skipped, another broker may have led
+    // the partition and written to it. Otherwise the state in memory still matches the log.
+    const bool led_throughout = int64_t{epoch.value()} - self->epoch_.value() <= 1;
     self->epoch_ = epoch;
-    // Elected anew without having lost it: what it has is still what the log says.
-    if (self->state_ == State::kActive || self->state_ == State::kLoading) co_return;
+    if (led_throughout && (self->state_ == State::kActive || self->state_ == State::kLoading)) co_return;
+    afterwards = self->Unload();
     self->state_ = State::kLoading;
-    incarnation = ++self->incarnation_;
+    incarnation = self->incarnation_;
   }
+  self->Perform(std::move(afterwards));
   co_await self->Load(incarnation);
 }
 
 env::Task<void> ShardDriver::Load(uint64_t incarnation) {
   const env::MonotonicTime start = parts_.clock.Now();
   std::unique_ptr<GroupShard> shard;
-  bool hopeless = false;
-  while (!stopped_ && incarnation_ == incarnation && shard == nullptr && !hopeless) {
-    StatusOr<std::unique_ptr<GroupShard>> loaded = co_await ReadLog(incarnation);
+  UnreadableRecords unreadable;
+  Status logged_problem;
+  for (absl::Duration delay = kFirstLoadRetryDelay;; delay = std::min(2 * delay, kMaxLoadRetryDelay)) {
+    StatusOr<std::unique_ptr<GroupShard>> loaded = co_await ReadLog(incarnation, &unreadable);
     if (loaded.ok()) {
       shard = *std::move(loaded);
       break;
     }
     if (loaded.status().code() == StatusCode::kCancelled) co_return;
-    hopeless = loaded.status().code() == StatusCode::kDataLoss;
-    log::Error(kModule, "can't load partition {} of __consumer_offsets: {}; its groups have no coordinator{}",
-               partition_.value(), Message(loaded.status()), hopeless ? "" : " until a retry succeeds");
-    if (!hopeless) co_await env::Sleep(kLoadRetryDelay);
+    if (loaded.status() != logged_problem) {
+      logged_problem = loaded.status();
+      log::Error(
+          kModule,
+          "Cannot load partition {} of __consumer_offsets: {}. Its groups have no coordinator until a retry "
+          "succeeds or another replica becomes the leader.",
+          partition_.value(), Message(logged_problem));
+    }
+    if (loaded.status().code() == StatusCode::kDataLoss) {
+      // Another replica is likely to take over, and NOT_COORDINATOR makes the clients look for it.
+      env::LaneGuard in_lane = co_await lane_.Enter();
+      if (incarnation_ == incarnation) state_ = State::kFailed;
+    }
+    co_await env::Sleep(delay);
   }
   Afterwards afterwards;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (stopped_ || incarnation_ != incarnation) co_return;
-    if (shard == nullptr) {
-      state_ = State::kFailed;
-      co_return;
-    }
+    if (unreadable.count > 0) LogUnreadableRecords(partition_, unreadable);
+    unreadable_records_ += unreadable.count;
     shard_ = std::move(shard);
     state_ = State::kActive;
     log::Info(kModule, "loaded partition {}: {} groups, {} offsets, in {} ms", partition_.value(),
@@ -103,8 +135,10 @@ env::Task<void> ShardDriver::Load(uint64_t incarnation) {
   Perform(std::move(afterwards));
 }
 
-env::Task<StatusOr<std::unique_ptr<GroupShard>>> ShardDriver::ReadLog(uint64_t incarnation) {
-  auto shard = std::make_unique<GroupShard>(config_, parts_.random, &parts_.topics);
+env::Task<StatusOr<std::unique_ptr<GroupShard>>> ShardDriver::ReadLog(uint64_t incarnation,
+                                                                      UnreadableRecords* unreadable) {
+  *unreadable = {};
+  auto shard = std::make_unique<GroupShard>(config_, parts_.random, &parts_.topics, parts_.budget);
   shard->StartLoading(Now());
   Offset next(0);
   for (bool at_end = false; !at_end;) {
@@ -116,8 +150,8 @@ env::Task<StatusOr<std::unique_ptr<GroupShard>>> ShardDriver::ReadLog(uint64_t i
       if (chunk.status().code() == StatusCode::kDataLoss) co_return chunk.status();
       co_return MakeStatus(StatusCode::kUnavailable, "{}", Message(chunk.status()));
     }
-    absl::AnyInvocable<Status()> replay = [&chunk, &shard] {
-      return ReplayBatches(chunk->batches, shard.get());
+    absl::AnyInvocable<Status()> replay = [&chunk, &shard, unreadable] {
+      return ReplayBatches(chunk->batches, shard.get(), unreadable);
     };
     const Status replayed = co_await env::RunBlocking<Status>(parts_.blocking_pool, std::move(replay));
     if (!replayed.ok()) co_return MakeStatus(StatusCode::kDataLoss, "{}", Message(replayed));
@@ -137,27 +171,31 @@ env::Task<void> ShardDriver::RunResignation(std::shared_ptr<ShardDriver> self,
     env::LaneGuard in_lane = co_await self->lane_.Enter();
     if (epoch && *epoch < self->epoch_) co_return;
     self->epoch_ = epoch.value_or(kNoLeaderEpoch);
-    ++self->incarnation_;
-    self->state_ = State::kInactive;
-    if (self->shard_ != nullptr) {
-      log::Info(kModule, "unloaded partition {}", self->partition_.value());
-      afterwards = self->Absorb(self->shard_->OnUnloaded());
-      afterwards.batch.reset();
-      afterwards.timer.reset();
-      self->armed_ = env::MonotonicTime::Max();
-      self->shard_.reset();
-    }
-    self->ForgetQueued();
-    self->appending_ = false;
-    // In the order asked: a run of a simulation must not depend on a hash.
-    std::map<RequestId, Waiter> in_order(std::make_move_iterator(self->waiters_.begin()),
-                                         std::make_move_iterator(self->waiters_.end()));
-    for (auto& [id, waiter] : in_order) {
-      afterwards.answers.emplace_back(std::move(waiter), Answer{ErrorCode::kNotCoordinator, std::nullopt});
-    }
-    self->waiters_.clear();
+    afterwards = self->Unload();
   }
   self->Perform(std::move(afterwards));
+}
+
+ShardDriver::Afterwards ShardDriver::Unload() {
+  Afterwards afterwards;
+  ++incarnation_;
+  state_ = State::kInactive;
+  if (shard_ != nullptr) {
+    log::Info(kModule, "unloaded partition {}", partition_.value());
+    Queue(shard_->OnUnloaded(), &afterwards);
+    armed_ = env::MonotonicTime::Max();
+    shard_.reset();
+  }
+  ForgetQueued();
+  appending_ = false;
+  // The requests fail in the order of their arrival, because a simulation must not depend on a hash table.
+  std::map<RequestId, Waiter> in_order(std::make_move_iterator(waiters_.begin()),
+                                       std::make_move_iterator(waiters_.end()));
+  for (auto& [id, waiter] : in_order) {
+    afterwards.answers.emplace_back(std::move(waiter), Answer{ErrorCode::kNotCoordinator, std::nullopt});
+  }
+  waiters_.clear();
+  return afterwards;
 }
 
 ErrorCode ShardDriver::Unavailable() const {
@@ -233,27 +271,49 @@ void ShardDriver::Queue(Effects effects, Afterwards* afterwards) {
     const WritePosition position = write.position;
     QueuedWrite queued{std::move(write), 0};
     queued.size = SizeOf(queued.write);
-    if (!FitsIntoABatch(queued)) {
-      // Found out by the append it would take with it all that was decided meanwhile, other groups' too.
-      log::LimitedWarning(kModule,
-                          "{} bytes are more than a batch of partition {} of __consumer_offsets may have",
-                          queued.size, partition_.value());
-      return Queue(shard_->OnWritesRefused(position, ErrorCode::kRecordListTooLarge, Now()), afterwards);
+    // The write is refused here because a failed append would also fail the queued writes of all other
+    // groups.
+    if (const ErrorCode error = CheckWrite(queued); error != ErrorCode::kNone) {
+      return Queue(shard_->OnWritesRefused(position, error, Now()), afterwards);
     }
     queued_bytes_ += queued.size;
     writes_.push_back(std::move(queued));
   }
 }
 
+ErrorCode ShardDriver::CheckWrite(const QueuedWrite& queued) {
+  const bool encoded = std::ranges::none_of(queued.write.records, &Record::encoding_failed);
+  if (encoded && FitsIntoABatch(queued)) {
+    const bool must_wait = queued.size > kLargeWriteBytes && queued_bytes_ >= kMostQueuedBytes / 2;
+    return must_wait ? ErrorCode::kCoordinatorNotAvailable : ErrorCode::kNone;
+  }
+  if (const env::MonotonicTime now = parts_.clock.Now(); now >= next_write_warning_) {
+    next_write_warning_ = now + absl::Minutes(1);
+    log::Warning(
+        kModule,
+        "Refused to write {} bytes to partition {} of __consumer_offsets, because {}. Only the group that "
+        "made the request is affected. Further refusals are not logged for a minute.",
+        queued.size, partition_.value(),
+        encoded ? "they exceed max.message.bytes or segment.bytes of that topic"
+                : "a value is too long for its field");
+  }
+  return ErrorCode::kRecordListTooLarge;
+}
+
 bool ShardDriver::FitsIntoABatch(const QueuedWrite& queued) const {
   const size_t most_bytes = parts_.log.MaxBatchBytes(partition_);
   // 0: the partition has just gone, as the append will tell.
   if (most_bytes == 0 || kafka::kBatchHeaderSize + queued.size <= most_bytes) return true;
+  if (queued.size > std::max(2 * most_bytes, kMaxCompressibleWriteBytes)) return false;
   return Encode(queued.write.records).size() <= most_bytes;
 }
 
 std::string ShardDriver::Encode(const std::vector<Record>& records) const {
-  return EncodeBatch(records, parts_.clock.WallTimeMs(), config_.offsets_topic_compression_codec);
+  const kafka::Codec codec = config_.offsets_topic_compression_codec;
+  std::string batch = EncodeBatch(records, parts_.clock.WallTimeMs(), codec);
+  if (codec == kafka::Codec::kNone || batch.size() <= parts_.log.MaxBatchBytes(partition_)) return batch;
+  // A codec makes incompressible data larger, so the records may still fit without it.
+  return EncodeBatch(records, parts_.clock.WallTimeMs());
 }
 
 void ShardDriver::ForgetQueued() {

@@ -30,6 +30,14 @@
 
 namespace dohle::coordinator {
 
+// The records that were skipped while a shard was loaded.
+struct UnreadableRecords {
+  uint64_t count = 0;
+  std::vector<std::string> examples;  // The offset and the problem of the first few records.
+
+  void Add(Offset offset, const Status& problem);
+};
+
 class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
  public:
   // All outlive the driver, but `log`, which isn't touched after Stop.
@@ -40,6 +48,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
     PartitionLog& log;
     const TopicLookup& topics;
     env::Executor& executor;  // of its timers and its loading
+    std::shared_ptr<GroupBudget> budget;
   };
   ShardDriver(PartitionIndex partition, const GroupConfig& config, Parts parts)
       : partition_(partition), config_(config), parts_(parts) {}
@@ -71,6 +80,8 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
   env::Task<kafka::ErrorCode> Look(absl::AnyInvocable<void(const GroupShard&)> look);
 
   PartitionIndex partition() const { return partition_; }
+  // Returns the number of records that all completed loads have skipped. Any thread may call it.
+  uint64_t unreadable_records() const { return unreadable_records_.load(std::memory_order_relaxed); }
 
  private:
   enum class State : uint8_t { kInactive, kLoading, kActive, kFailed };
@@ -97,15 +108,21 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
   static env::Task<void> Tick(std::shared_ptr<ShardDriver> self, env::MonotonicTime deadline);
   static env::Task<void> Flush(std::shared_ptr<ShardDriver> self, Batch batch);
 
-  // Retries until it is loaded, resigned or hopeless.
+  // Reads the whole log into a new shard and activates it. After a read error it discards that shard and
+  // starts again, until it succeeds or the broker no longer leads the partition.
   env::Task<void> Load(uint64_t incarnation);
-  env::Task<StatusOr<std::unique_ptr<GroupShard>>> ReadLog(uint64_t incarnation);
+  env::Task<StatusOr<std::unique_ptr<GroupShard>>> ReadLog(uint64_t incarnation,
+                                                           UnreadableRecords* unreadable);
 
   env::Task<Answer> Ask(Operation operation, size_t most_queued_bytes);
 
   // In the lane:
+  // Drops the shard and its queued writes, cancels a load, and fails all waiting requests.
+  Afterwards Unload();
   Afterwards Absorb(Effects effects);
   void Queue(Effects effects, Afterwards* afterwards);
+  // Returns the error with which the write must be refused, or kNone if it can be queued.
+  kafka::ErrorCode CheckWrite(const QueuedWrite& queued);
   bool FitsIntoABatch(const QueuedWrite& queued) const;
   std::string Encode(const std::vector<Record>& records) const;
   void ForgetQueued();
@@ -121,6 +138,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
   const Parts parts_;
   std::atomic<bool> stopped_ = false;
   std::atomic<uint64_t> incarnation_ = 0;  // changes with every load and unload; written in the lane
+  std::atomic<uint64_t> unreadable_records_ = 0;
 
   env::Lane lane_;  // owns what follows
   State state_ = State::kInactive;
@@ -132,10 +150,13 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
   RequestId last_request_ = 0;
   absl::flat_hash_map<RequestId, Waiter> waiters_;
   env::MonotonicTime armed_ = env::MonotonicTime::Max();  // deadline of the timer that counts
+  env::MonotonicTime next_write_warning_;                 // Refused writes are not logged before this time.
 };
 
-// Replays whole batches, as the log has them, into a shard that is loading.
-Status ReplayBatches(std::string_view batches, GroupShard* shard);
+// Replays whole batches from the log into a shard that is loading. Returns an error if the bytes are damaged,
+// and the shard must then be discarded. An unreadable record in a batch with a correct checksum is the same
+// on every replica, so it is skipped and added to `unreadable`, unless that pointer is null.
+Status ReplayBatches(std::string_view batches, GroupShard* shard, UnreadableRecords* unreadable = nullptr);
 // One batch of `records`, as Kafka's coordinator writes them: CreateTime, base sequence 0 without a producer
 // id. Not compressed if the codec fails.
 std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms,

@@ -283,7 +283,7 @@ void ShardHarness::List(const Arguments& arguments) {
   for (const std::string& type : Split(Get(arguments, "types"), ','))
     request.types_filter.push_back(Own(type));
   std::vector<kafka::ListGroupsResponse::ListedGroup> groups;
-  shard_->List(request, &groups);
+  shard_->List(GroupFilter(request), &groups);
   std::vector<std::string> lines;
   for (const auto& group : groups) {
     lines.push_back(fmt::format("{} {} {} {}", group.group_id.view(), group.protocol_type.view(),

@@ -97,10 +97,10 @@ std::string Subscription(std::string_view topics) {
 }
 
 std::string ShowMetadata(std::string_view metadata) {
-  std::set<std::string, std::less<>> topics;
-  if (metadata.size() < 10 || !AddSubscribedTopics(metadata, &topics)) return std::string(metadata);
+  SubscriptionParser parser;
+  if (metadata.size() < 10 || !parser.AddSubscription(metadata)) return std::string(metadata);
   std::string text;
-  for (const std::string& topic : topics) text += (text.empty() ? "" : "+") + topic;
+  for (const std::string_view topic : parser.TakeTopics()) text.append(text.empty() ? "" : "+").append(topic);
   return text;
 }
 

@@ -19,10 +19,25 @@ void TimerQueue::Move(TimerId id, env::MonotonicTime deadline) {
   if (deadline < armed.slot_at) {
     armed.slot_at = deadline;
     slots_.push({deadline, id});
+    DropStaleSlots();
   }
 }
 
-void TimerQueue::Cancel(TimerId id) { timers_.erase(id); }
+void TimerQueue::Cancel(TimerId id) {
+  timers_.erase(id);
+  DropStaleSlots();
+}
+
+// Clients choose their own timeouts, so a stale slot could otherwise stay in the queue for weeks.
+void TimerQueue::DropStaleSlots() {
+  constexpr size_t kToleratedStaleSlots = 1024;
+  if (slots_.size() <= 2 * timers_.size() + kToleratedStaleSlots) return;
+  timers_.rehash(0);
+  std::vector<Slot> live;
+  live.reserve(timers_.size());
+  for (const auto& [id, armed] : timers_) live.push_back({armed.slot_at, id});
+  slots_ = decltype(slots_)(std::greater<>(), std::move(live));
+}
 
 env::MonotonicTime TimerQueue::Next() const {
   return slots_.empty() ? env::MonotonicTime::Max() : slots_.top().at;

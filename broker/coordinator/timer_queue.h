@@ -63,6 +63,9 @@ class TimerQueue {
     friend bool operator>(const Slot& a, const Slot& b) { return a.at != b.at ? a.at > b.at : a.id > b.id; }
   };
 
+  // Rebuilds `slots_` if most of its entries belong to timers that were cancelled or moved.
+  void DropStaleSlots();
+
   TimerId last_id_ = kNoTimer;
   absl::flat_hash_map<TimerId, Armed> timers_;
   // Holds each timer at its deadline or an earlier one; a timer that was put off since goes back when popped.

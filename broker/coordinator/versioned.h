@@ -35,6 +35,8 @@ class Versioned {
     if (position != kLoaded && position != newest_.position) {
       newest_.older = std::make_unique<Version>(std::move(newest_));
     }
+    // Assigning a short string to a long one would keep the long buffer, which the budget no longer counts.
+    newest_.value.reset();
     newest_.value = std::move(value);
     newest_.position = position;
   }

@@ -8,6 +8,7 @@
 #include "broker/controller/controller.h"
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/group_shard.h"
+#include "broker/coordinator/subscribed_topics.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/replica/partition_registry.h"
 #include "broker/replica/replica_set.h"
@@ -21,7 +22,6 @@
 #include "broker/server/topic_metrics.h"
 #include "lib/base/java_text.h"
 #include "lib/env/env.h"
-#include "lib/kafka/client/member_topics.h"
 
 namespace dohle::server {
 namespace {
@@ -42,7 +42,8 @@ void CountGroup(const coordinator::GroupView& view, GroupCounts* counts) {
   counts->offsets += static_cast<int64_t>(view.offsets.size());
 }
 
-kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view) {
+kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
+                                          const metadata::MetadataImage& image) {
   kafka::lag::ConsumerGroup group;
   group.id = view.group.id();
   group.members = static_cast<int32_t>(view.group.members().size());
@@ -53,14 +54,15 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view) {
     topic->second[offset.partition] = offset.committed->offset;
   }
   if (!view.group.UsesConsumerProtocol()) return group;
-  std::set<std::string, std::less<>> topics;
+  // Members can name any number of topics, but only those that exist have a lag.
+  coordinator::SubscriptionParser parser(
+      [&image](std::string_view topic) { return image.topics.Find(topic) != nullptr; });
   for (const coordinator::Member& member : view.group.members()) {
     // A member subscribes to the same topics in each of its protocols.
-    std::string_view subscription;
-    if (!member.protocols.empty()) subscription = member.protocols.front().metadata;
-    kafka::client::AddMemberTopics(subscription, member.assignment, &topics);
+    if (!member.protocols.empty()) parser.AddSubscription(member.protocols.front().metadata);
+    parser.AddAssignment(member.assignment);
   }
-  for (const std::string& topic : topics) group.topics.try_emplace(topic);
+  for (const std::string_view topic : parser.TakeTopics()) group.topics.try_emplace(std::string(topic));
   return group;
 }
 
@@ -186,9 +188,15 @@ env::Task<GroupsSample> BrokerMetricsSource::CollectGroups() {
   coordinator::GroupCoordinator::GroupVisitor visit = [&](PartitionIndex,
                                                           const coordinator::GroupView& view) {
     CountGroup(view, &sample.counts);
-    if (!view.group.Is(coordinator::GroupState::kDead)) groups.push_back(ToConsumerGroup(view));
+    if (view.group.Is(coordinator::GroupState::kDead)) return;
+    groups.push_back(ToConsumerGroup(view, *services_.metadata.Current()));
   };
   co_await services_.groups.VisitGroups(std::move(visit));
+  const coordinator::CoordinatorStats stats = services_.groups.Stats();
+  sample.memory_bytes = static_cast<int64_t>(stats.memory_bytes);
+  sample.memory_limit_bytes = static_cast<int64_t>(stats.memory_limit_bytes);
+  sample.memory_refusals = static_cast<int64_t>(stats.memory_refusals);
+  sample.unreadable_records = static_cast<int64_t>(stats.unreadable_records);
   // This image is at least as new as the groups, so it contains every partition that they have committed.
   metadata::ImagePtr image = services_.metadata.Current();
   const metadata::TopicImage* offsets = image->topics.Find(kConsumerOffsetsTopic);

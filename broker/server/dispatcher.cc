@@ -111,8 +111,9 @@ env::Task<std::optional<kafka::EncodedMessage>> Dispatcher::Dispatch(RequestCont
   auto answer = co_await api.serve(context, frame.substr(reader.position()));
   if (context.metrics != nullptr) context.metrics->Errors(context.errors);
   if (answer && answer->error != nullptr) {
-    log::Warning("server", "closing the connection of {}: the {} response cannot be encoded because {}",
-                 context.connection.client_host, kafka::ApiName(api.key), answer->error);
+    log::LimitedWarning("server",
+                        "Closing the connection from {}: the {} response cannot be encoded because {}",
+                        context.connection.client_host, kafka::ApiName(api.key), answer->error);
     context.CloseConnection();
     co_return std::nullopt;
   }

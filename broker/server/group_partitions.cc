@@ -107,6 +107,11 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> GroupPartitionLog::Read(Pa
     whole += batch->size();
   }
   if (!cursor.status().ok()) co_return MakeStatus(StatusCode::kDataLoss, "{}", Message(cursor.status()));
+  // Neither the length nor the base offset of a batch has a checksum. Damage to them must not look like the
+  // end of the log, or the coordinator would serve outdated offsets.
+  if (whole == 0 || chunk.next_offset > end) {
+    co_return MakeStatus(StatusCode::kDataLoss, "the batches after offset {} are damaged", from.value());
+  }
   chunk.batches.resize(whole);
   chunk.at_end = chunk.next_offset >= end;
   co_return chunk;

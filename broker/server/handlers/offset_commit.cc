@@ -11,7 +11,8 @@ namespace dohle::server {
 env::Task<kafka::OffsetCommitResponse> OffsetCommitHandler::Handle(
     RequestContext& context, const kafka::OffsetCommitRequest& request) {
   const coordinator::TopicFilter all_topics;
-  co_return co_await context.services.groups.OffsetCommit(request, context.api_version, all_topics);
+  const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
+  co_return co_await context.services.groups.OffsetCommit(request, context.api_version, all_topics, origin);
 }
 
 }  // namespace dohle::server

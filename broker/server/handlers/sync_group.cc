@@ -12,11 +12,12 @@ namespace dohle::server {
 env::Task<kafka::SyncGroupResponse> SyncGroupHandler::Handle(RequestContext& context,
                                                              const kafka::SyncGroupRequest& request) {
   context.AllowNext();
+  const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
   // What takes time here is other members.
   const env::Clock& clock = context.services.env.clock;
   const env::MonotonicTime began = clock.Now();
-  auto response =
-      co_await context.services.groups.SyncGroup(request, context.api_version, context.discard_request);
+  auto response = co_await context.services.groups.SyncGroup(request, context.api_version,
+                                                             context.discard_request, origin);
   context.remote_us = absl::ToInt64Microseconds(clock.Now() - began);
   co_return response;
 }

@@ -51,6 +51,11 @@ struct GroupsSample {
   std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // Null means that there are no groups.
   int64_t offsets_partitions = 0;                      // The number of partitions of __consumer_offsets.
   std::vector<int32_t> loaded_partitions;  // The partitions of __consumer_offsets whose groups are in `lag`.
+  // The following fields are those of coordinator::CoordinatorStats.
+  int64_t memory_bytes = 0;
+  int64_t memory_limit_bytes = 0;
+  int64_t memory_refusals = 0;
+  int64_t unreadable_records = 0;
 };
 
 struct ControllerSample {

@@ -135,6 +135,13 @@ void WriteGroupCounts(const GroupCounts& counts, Exposition& out) {
   out.Sample({{"protocol", "consumer"}}, counts.consumer);
 }
 
+void WriteGroupLimits(const GroupsSample& groups, Exposition& out) {
+  One(out, "dohle_group_coordinator_memory_bytes", groups.memory_bytes);
+  One(out, "dohle_group_coordinator_memory_limit_bytes", groups.memory_limit_bytes);
+  One(out, "dohle_group_coordinator_memory_refusals_total", groups.memory_refusals);
+  One(out, "dohle_group_coordinator_unreadable_records_total", groups.unreadable_records);
+}
+
 void WriteController(const ControllerSample& c, Exposition& out) {
   const auto one = [&](std::string_view what, int64_t n) {
     One(out, "kafka_controller_kafkacontroller_" + std::string(what), n);
@@ -273,6 +280,7 @@ void WriteSnapshot(MetricsSnapshot& snapshot, metrics::Exposition& out) {
   if (snapshot.controller) WriteController(*snapshot.controller, out);
   WriteReplicaCounts(snapshot.partitions, out);
   WriteGroupCounts(snapshot.groups.counts, out);
+  WriteGroupLimits(snapshot.groups, out);
   WriteLag(snapshot.groups, out);
   WriteLogs(rows, out);
   WriteLedPartitions(rows, out);

@@ -1,0 +1,94 @@
+// Accounts for the memory of all groups that a broker coordinates, in total and for each client address.
+// docs/robustness.md, "Consumer groups", describes the limits from a user's point of view.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lib/base/string_map.h"
+
+namespace dohle::coordinator {
+
+// Decides how much of a limit a request may fill. When memory runs short, large requests are refused first
+// and new groups next, so that the rest is left for the ordinary requests of existing groups.
+enum class BudgetPriority : uint8_t {
+  kLargeRequest,   // May fill 6/8 of a limit.
+  kNewGroup,       // May fill 7/8 of a limit.
+  kExistingGroup,  // May fill all of a limit.
+};
+
+// The budget that all shards of a broker share. All methods are thread-safe. An empty address means that the
+// client is unknown, and such bytes count only towards the total.
+class GroupBudget {
+ public:
+  GroupBudget(size_t max_bytes, size_t max_bytes_per_address)
+      : max_bytes_(max_bytes), max_bytes_per_address_(max_bytes_per_address) {}
+
+  // Charges `bytes` to `address` and returns true, unless that would exceed one of the limits.
+  bool TryCharge(std::string_view address, size_t bytes, BudgetPriority priority);
+  // Charges `bytes` to `address` regardless of the limits.
+  void Charge(std::string_view address, size_t bytes);
+  // Gives back bytes that were charged to `address`.
+  void Release(std::string_view address, size_t bytes);
+
+  size_t used_bytes() const;
+  size_t max_bytes() const { return max_bytes_; }
+
+  // Counts a request that was refused because of a memory limit.
+  void CountRefusal() { refusals_.fetch_add(1, std::memory_order_relaxed); }
+  uint64_t refusals() const { return refusals_.load(std::memory_order_relaxed); }
+
+ private:
+  void ChargeLocked(std::string_view address, size_t bytes);
+
+  const size_t max_bytes_;
+  const size_t max_bytes_per_address_;
+  std::atomic<uint64_t> refusals_ = 0;
+
+  mutable std::mutex mutex_;  // Guards the following members.
+  size_t used_bytes_ = 0;
+  StringMap<size_t> bytes_by_address_;
+};
+
+// The part of a GroupBudget that one group holds. It is larger than the memory that the group uses. With this
+// headroom the group can replace members and commit offsets even if other clients have exhausted the budget.
+//
+// The class is not thread-safe. Every call must pass the same budget, which must outlive the reservation. The
+// destructor releases all bytes.
+class GroupReservation {
+ public:
+  GroupReservation() = default;
+  GroupReservation(const GroupReservation&) = delete;
+  GroupReservation& operator=(const GroupReservation&) = delete;
+  ~GroupReservation() { ShrinkTo(0); }
+
+  // Tries to grow to `needed_bytes` plus headroom, and charges the difference to `address`. Returns false and
+  // changes nothing if the budget refuses.
+  bool TryGrow(GroupBudget& budget, size_t needed_bytes, std::string_view address, BudgetPriority priority);
+
+  // Adapts the reservation to the memory that the group uses now. This never fails. A reservation that is too
+  // small grows regardless of the limits, and one that is much too large shrinks.
+  void Settle(GroupBudget& budget, size_t used_bytes);
+
+  size_t bytes() const { return bytes_; }
+
+ private:
+  struct Share {
+    std::string address;
+    size_t bytes = 0;
+  };
+
+  void AddShare(std::string_view address, size_t bytes);
+  void ShrinkTo(size_t bytes);
+
+  GroupBudget* budget_ = nullptr;
+  std::vector<Share> shares_;  // In the order in which they were charged. The last one is released first.
+  size_t bytes_ = 0;           // The sum of all shares.
+};
+
+}  // namespace dohle::coordinator
