@@ -44,6 +44,12 @@ std::vector<env::Endpoint> Cluster::endpoints() const {
   return endpoints;
 }
 
+std::vector<env::Endpoint> Cluster::controller_endpoints() const {
+  std::vector<env::Endpoint> endpoints;
+  for (size_t i = 0; size() > 1 && i < controllers(); ++i) endpoints.push_back({host(i), kControllerPort});
+  return endpoints;
+}
+
 size_t Cluster::controllers() const {
   const auto some = static_cast<size_t>(options_.controllers);
   return some == 0 ? size() : std::min(some, size());

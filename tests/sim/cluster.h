@@ -37,6 +37,8 @@ class Cluster {
   env::SimNode& node(size_t i) { return *nodes_[i].node; }
   std::string host(size_t i) const { return nodes_[i].node->name(); }
   std::vector<env::Endpoint> endpoints() const;  // where clients connect
+  // Returns the controller listeners. A single node has none.
+  std::vector<env::Endpoint> controller_endpoints() const;
   bool running(size_t i) const { return nodes_[i].broker != nullptr; }
   size_t running_count() const;
   bool serving(size_t i) const { return nodes_[i].started && nodes_[i].started->ok(); }

@@ -18,6 +18,7 @@
 #include "tests/sim/cluster.h"
 #include "tests/sim/consumer.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/hostile_client.h"
 #include "tests/sim/producer.h"
 #include "tests/sim/quorum.h"
 #include "tests/sim/reassigner.h"
@@ -61,7 +62,8 @@ class Run {
         power_cuts_(world_.random().Chance(0.5)),
         flush_every_message_(world_.random().Chance(0.4)),
         cluster_(world_, Drawn(options)),
-        client_nodes_{&world_.AddNode("client-1"), &world_.AddNode("client-2")} {
+        client_nodes_{&world_.AddNode("client-1"), &world_.AddNode("client-2")},
+        hostile_node_(world_.AddNode("hostile")) {
     cluster_.SetWatch([this] { leaders_.Look(cluster_); });
     history_.SetDurable("orders", true);
     history_.SetDurable("plain", flush_every_message_);
@@ -74,6 +76,7 @@ class Run {
   ~Run() {
     // The coroutines of the clients look at what is destroyed here.
     for (env::SimNode* node : client_nodes_) node->Crash(env::SimNode::Death::kPower);
+    hostile_node_.Crash(env::SimNode::Death::kPower);
   }
 
   RunResult Execute();
@@ -105,6 +108,7 @@ class Run {
   const bool flush_every_message_;
   Cluster cluster_;
   const std::vector<env::SimNode*> client_nodes_;
+  env::SimNode& hostile_node_;
   History history_;
   ClusterModel model_;
   Control control_;
@@ -114,6 +118,7 @@ class Run {
   std::unique_ptr<Admin> admin_;
   std::unique_ptr<Reassigner> reassigner_;  // null: nothing moves in this run
   std::unique_ptr<QuorumAdmin> quorum_admin_;
+  std::unique_ptr<HostileClient> hostile_client_;
   std::unique_ptr<Client> looker_;
   LeadersSeen leaders_;
   int64_t metadata_high_watermark_ = -1;
@@ -202,6 +207,9 @@ void Run::StartWorkload() {
     consumers_.push_back(std::make_unique<Consumer>(env, brokers, history_, control_, options));
     env::Spawn(*env.executors.front(), consumers_.back()->Run());
   }
+  hostile_client_ = std::make_unique<HostileClient>(hostile_node_.env(), brokers,
+                                                    cluster_.controller_endpoints(), control_);
+  env::Spawn(*hostile_node_.env().executors.front(), hostile_client_->Run());
   admin_ = std::make_unique<Admin>(client(0), brokers, control_, model_);
   env::Spawn(*client(0).executors.front(), admin_->Run());
   if (cluster_.size() > 1 && world_.random().Chance(0.5)) {
@@ -211,10 +219,9 @@ void Run::StartWorkload() {
   }
   if (cluster_.options().dynamic_quorum) {
     QuorumAdminOptions options;
+    options.controllers = cluster_.controller_endpoints();
     // Whoever else is gone, the others must do without the one that loses its disk.
     if (power_cuts_) options.fewest_voters = 4;
-    for (size_t i = 0; i < cluster_.controllers(); ++i)
-      options.controllers.push_back({cluster_.host(i), 9093});
     quorum_admin_ = std::make_unique<QuorumAdmin>(client(1), brokers, control_, options);
     env::Spawn(*client(1).executors.front(), quorum_admin_->Run());  // who mends it in the end, too
   }
@@ -420,8 +427,9 @@ RunResult Run::Result(const Faults& faults) {
   }
   result.summary = fmt::format(
       "{} batches sent, {} acknowledged; {} records read, {} offsets committed; {} topics asked for; {} "
-      "power cuts{}{}{}{}{}",
-      history_.batches().size(), acknowledged, read, committed, model_.size(), history_.power_cuts().size(),
+      "hostile requests; {} power cuts{}{}{}{}{}",
+      history_.batches().size(), acknowledged, read, committed, model_.size(),
+      hostile_client_ ? hostile_client_->requests_sent() : 0, history_.power_cuts().size(),
       flush_every_message_ ? "; every message flushed" : "", reassigner_ ? "; reassignments" : "",
       cluster_.options().dynamic_quorum ? "; voters change" : "",
       cluster_.options().small_fetches ? "; small fetches" : "", power_cuts_ ? "; power is lost" : "");
