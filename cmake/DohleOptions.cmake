@@ -4,6 +4,7 @@ option(DOHLE_TESTS "Build the tests, which need GoogleTest, RapidCheck and jemal
 string(REGEX MATCH "^Clang 19" tested_compiler "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}")
 string(COMPARE NOTEQUAL "${tested_compiler}" "" is_tested_compiler)
 option(DOHLE_WERROR "Treat warnings as errors" ${is_tested_compiler})
+option(DOHLE_HARDEN "Build with a stack protector, checked library calls and control-flow protection" ON)
 option(DOHLE_FUZZ "Build the fuzz targets (Clang only)" OFF)
 set(DOHLE_SANITIZE "" CACHE STRING "Sanitizers to build with: empty, 'address;undefined' or 'thread'")
 
@@ -33,6 +34,18 @@ endif()
 if(DOHLE_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
   add_link_options(-fsanitize=address,undefined)
+endif()
+
+# Hardening turns many memory errors into a crash that cannot be exploited. docs/robustness.md describes the options, and
+# tests/robustness/test_hardening.py checks the programs.
+if(DOHLE_HARDEN)
+  add_compile_options(-fPIE -fstack-protector-strong -fstack-clash-protection -D_GLIBCXX_ASSERTIONS)
+  add_link_options(-pie LINKER:-z,relro,-z,now,-z,noexecstack)
+  if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
+    add_compile_options(-fcf-protection=full)
+  elseif(CMAKE_SYSTEM_PROCESSOR MATCHES "aarch64|arm64")
+    add_compile_options(-mbranch-protection=standard)
+  endif()
 endif()
 
 find_program(DOHLE_MOLD mold)
