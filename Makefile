@@ -4,7 +4,7 @@ SHELL := /bin/bash
 # The targets share one build directory, and the suites must not compete for the processor.
 .NOTPARALLEL:
 .PHONY: run run-broker programs build configure image package push manifests clean help
-.PHONY: test test-all unit unit-all conformance local interop chaos e2e install-tests sanitizers fuzz sim bench
+.PHONY: test test-all unit unit-all conformance robustness local interop chaos soak e2e install-tests sanitizers fuzz sim bench
 .PHONY: format format-check tidy
 
 JOBS ?= $(shell nproc)
@@ -67,7 +67,7 @@ clean:  ## Removes the build directories, but no data
 test: unit  ## Runs the unit tests, the simulations and the main scenarios with real brokers and clients
 	@DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-1} tests/run --no-build -- -m quick -n $(SCENARIO_JOBS) -q
 
-test-all: unit-all sim conformance local interop chaos e2e install-tests sanitizers fuzz  ## Runs every suite; needs root
+test-all: unit-all sim conformance robustness local interop chaos e2e install-tests sanitizers fuzz  ## Runs every suite except soak; needs root
 
 unit: build  ## Runs the unit tests and the simulations with a few fixed seeds
 	@$(CTEST) --test-dir build --label-exclude long
@@ -79,6 +79,9 @@ unit-all: deps-test-all build  ## Runs everything that ctest knows, with many se
 conformance:  ## Compares the broker's responses with Apache Kafka's, and checks the dashboards' queries
 	@tests/run conformance/wire conformance/dashboards -- $(ARGS)
 
+robustness:  ## Sends hostile requests, damages files and makes configuration mistakes
+	@tests/run tests/robustness -- $(ARGS)
+
 local:  ## Runs all scenarios of the operator without Kubernetes
 	@tests/run tests/local -- -n $(SCENARIO_JOBS) $(ARGS)
 
@@ -87,6 +90,9 @@ interop:  ## Runs real clients, Apache Kafka's tools and mixed clusters
 
 chaos:  ## Cuts networks, kills brokers, fills disks and moves clocks; needs root
 	@tests/run tests/chaos -- $(ARGS)
+
+soak:  ## Runs mixed load with faults for an hour and checks that memory use is flat (ARGS=--soak-seconds=600); needs root
+	@tests/run tests/soak -- -s $(ARGS)
 
 e2e:  ## Starts a real Kubernetes and runs the chart and the operator on it; needs root
 	@tests/run tests/e2e -- $(ARGS)

@@ -5,75 +5,18 @@ producer may appear twice, the order must be preserved, and consumers must have 
 metadata logs must contain the same bytes.
 """
 
-import itertools
-import random
+import statistics
 import time
 
 import pytest
 
 from chaos import faults
+from chaos.ground import ChaosGround, combined_nodes
+from chaos.hostile_client import HostileClient
 from harness.cluster import APACHE, BOTH, BROKER, DOHLE
 from harness.history import longest_gap_ms
-from harness.network import Namespaces
 from harness.scenario import check, equal, eventually
-from interop.ground import RF, Ground
-
-LEAST_REST_S, MOST_REST_S = 0.3, 3
-
-
-class ChaosGround(Ground):
-    """A cluster in namespaces, the nodes' data on small disks, their clocks in our hands."""
-
-    def __init__(self, testbed, name, nodes, **overrides):
-        super().__init__(testbed, name, nodes, network=Namespaces(), **overrides)
-        self.clocks = {i: faults.Clock(node) for i, node in self.nodes.items()}
-        self.disks = {i: faults.SmallDisk(node) for i, node in self.nodes.items()}
-        self.seed = testbed.seed
-        self.chance = random.Random(f"{testbed.seed} {name}")
-        self._started = time.monotonic()
-        self._told = []
-
-    def __exit__(self, *failure):
-        failed = bool(failure and failure[0])
-        if failed:
-            print("\n".join(self._told))
-        super().__exit__()
-        for disk in self.disks.values():
-            disk.close(keep=failed)
-
-    def load(self, topic, partitions=3):
-        for idempotent in (True, False):
-            for client in self.testbed.streams:
-                self.stream(client, topic, partitions, idempotent=idempotent, hasty=True)
-        self.progress("at first", 90)
-
-    def _tell(self, what):
-        self._told.append(f"{time.monotonic() - self._started:6.1f} s  {what}")
-        (self.directory / "faults.txt").write_text("\n".join(self._told) + "\n")
-
-    def begin(self, fault):
-        self._tell(f"begins  {fault}")
-        fault.begin()
-
-    def end(self, fault):
-        self._tell(f"ends    {fault}")
-        fault.end()
-
-    def settle(self, topic, partitions=3):
-        self.cluster.await_brokers()
-        self._tell("the faults are over")
-        self.progress("after the faults", 90)
-        self._tell("everybody goes on")
-        self.cluster.await_whole()
-        self._tell("all replicas are in sync")
-        refused = super().settle(topic, partitions)
-        equal([], refused, "refused records")
-        eventually(lambda: self.check_internal_replicas() is None, "the groups' topic is the same everywhere")
-        self.check_metadata_logs()
-
-
-def _nodes(kinds, count):
-    return {i + 1: (kind, BOTH) for i, kind in zip(range(count), itertools.cycle(kinds))}
+from interop.ground import RF
 
 
 @pytest.mark.parametrize("fault, of_controller, goes_on", [
@@ -93,7 +36,7 @@ def _nodes(kinds, count):
 def test_single_fault(testbed, fault, of_controller, goes_on):
     """Injects one fault into the active controller or another node. With `goes_on`, clients must make progress during the fault."""
     name = f"chaos-{fault.__name__}-{'controller' if of_controller else 'broker'}"
-    with ChaosGround(testbed, name, _nodes(testbed.nodes, 3)) as ground:
+    with ChaosGround(testbed, name, combined_nodes(testbed.nodes, 3)) as ground:
         topic = ground.topic("hurt", 3)
         ground.load(topic)
         controller = ground.state.active_controller()
@@ -112,7 +55,7 @@ def test_single_fault(testbed, fault, of_controller, goes_on):
 def test_full_disk_hands_over(testbed):
     """A leader with a full disk hands over to an in-sync replica, and catches up without a restart once there is space."""
     # Of the partitions that it follows its leaders don't wait for that long either.
-    with ChaosGround(testbed, "chaos-hands-over", _nodes([DOHLE], 3), **{"replica.lag.time.max.ms": "600000"}) as ground:
+    with ChaosGround(testbed, "chaos-hands-over", combined_nodes([DOHLE], 3), **{"replica.lag.time.max.ms": "600000"}) as ground:
         topic = ground.topic("full", 3)
         ground.load(topic)
         controller = ground.state.active_controller()
@@ -132,40 +75,74 @@ def test_full_disk_hands_over(testbed):
 def _everything(testbed, name, nodes, replication_factor=RF, **overrides):
     """Faults drawn from the seed begin and end, for a minority of the nodes at a time as a rule, now and then for more."""
     with ChaosGround(testbed, f"chaos-{name}", nodes, **overrides) as ground:
-        chance, count = ground.chance, len(nodes)
-        partitions = 2 * count
+        partitions = 2 * len(nodes)
         topic = ground.topic("everything", partitions, replication_factor, **{"min.insync.replicas": replication_factor - 1})
         ground.load(topic, partitions)
-        now, begun = {}, 0
-        end = time.monotonic() + testbed.seconds
-        while time.monotonic() < end:
-            most = chance.choice([count // 2] * 3 + [count])
-            node = ground.nodes[chance.randint(1, count)]
-            fault = chance.choice(faults.BORNE_BY[node.kind])(ground, node, chance)
-            if fault.hurts not in now and len(now) < most and chance.random() < 0.7:
-                now[fault.hurts] = fault
-                begun += 1
-                ground.begin(fault)
-            elif now:
-                ground.end(now.pop(chance.choice(sorted(now))))
-            time.sleep(chance.uniform(LEAST_REST_S, MOST_REST_S))
-        while now:
-            ground.end(now.pop(chance.choice(sorted(now))))
-        print(f"seed {testbed.seed}: {begun} faults in {testbed.seconds} s", flush=True)
+        ground.inject_random_faults(testbed.seconds)
         ground.settle(topic, partitions)
 
 
 def test_everything_of_three(testbed):
-    _everything(testbed, "of-3", _nodes(testbed.nodes, 3))
+    _everything(testbed, "of-3", combined_nodes(testbed.nodes, 3))
 
 
 def test_everything_of_five(testbed):
-    _everything(testbed, "of-5", _nodes(testbed.nodes, 5))
+    _everything(testbed, "of-5", combined_nodes(testbed.nodes, 5))
+
+
+def test_hostile_client_with_faults(testbed):
+    """Injects random faults while a hostile client attacks all listeners."""
+    with ChaosGround(testbed, "chaos-hostile-faults", combined_nodes([DOHLE], 3)) as ground:
+        topic = ground.topic("attacked", 3)
+        ground.load(topic)
+        with HostileClient(ground.cluster, testbed.seed, ground.directory / "hostile.log") as hostile:
+            hostile.attack()
+            ground.inject_random_faults(testbed.seconds)
+            hostile.finish()
+        ground.settle(topic)
+
+
+def test_hostile_client_and_latency(testbed):
+    """A hostile client at most doubles the 99th percentile of the time that other clients wait for an acknowledgement.
+
+    Calm periods and attacks alternate, so that other work on the machine affects both alike.
+    """
+    rounds = 5
+    with ChaosGround(testbed, "chaos-hostile-latency", combined_nodes([DOHLE], 3)) as ground:
+        topic = ground.topic("attacked", 3)
+        ground.load(topic)
+        calm, attacked = [], []
+        with HostileClient(ground.cluster, testbed.seed, ground.directory / "hostile.log") as hostile:
+            for _ in range(rounds):
+                calm.append(_let_time_pass(testbed.seconds / rounds / 2))
+                hostile.attack()
+                attacked.append(_let_time_pass(testbed.seconds / rounds / 2))
+                hostile.pause()
+            hostile.finish()
+        streams = list(ground.streams)
+        ground.settle(topic)
+        acks = [ack for stream in streams for ack in stream.acks()]
+        calm_ms, attacked_ms = _p99_ms(acks, calm), _p99_ms(acks, attacked)
+        print(f"p99 latency: {calm_ms:.1f} ms without the hostile client, {attacked_ms:.1f} ms with it", flush=True)
+        check(attacked_ms <= 2 * calm_ms, f"The p99 latency rose from {calm_ms:.1f} ms to {attacked_ms:.1f} ms.")
+
+
+def _let_time_pass(seconds):
+    """Sleeps, and returns the period as a range of microseconds on the clock that the streams use."""
+    start_us = time.monotonic_ns() // 1000
+    time.sleep(seconds)
+    return range(start_us, time.monotonic_ns() // 1000)
+
+
+def _p99_ms(acks, periods):
+    """Returns the 99th percentile of the latency of the records that were sent in one of the periods."""
+    latencies_us = [ack.acked_us - ack.sent_us for ack in acks if any(ack.sent_us in period for period in periods)]
+    return statistics.quantiles(latencies_us, n=100)[-1] / 1000
 
 
 def test_both_kinds(testbed):
     """Injects random faults into a cluster of Dohle and Apache Kafka nodes."""
-    _everything(testbed, "both-kinds", _nodes([DOHLE, APACHE, DOHLE], 3))
+    _everything(testbed, "both-kinds", combined_nodes([DOHLE, APACHE, DOHLE], 3))
 
 
 def test_control(testbed):

@@ -1,4 +1,4 @@
-"""The command-line options of the interop and chaos suites. pytest.ini loads this module as a plugin."""
+"""The command-line options of the interop, chaos and soak suites. pytest.ini loads this module as a plugin."""
 
 import argparse
 
@@ -16,7 +16,7 @@ def _list_of(*choices):
 
 
 def pytest_addoption(parser):
-    group = parser.getgroup("interop", "interop and chaos suites")
+    group = parser.getgroup("interop", "interop, chaos and soak suites")
     group.addoption("--cluster-nodes", type=_list_of("dohle", "apache"), metavar="KIND,KIND,KIND",
                     help="the kinds of a cluster's three nodes (default: three times the value of --broker)")
     group.addoption("--cluster-voters", choices=["static", "dynamic"], default="static",
@@ -25,3 +25,5 @@ def pytest_addoption(parser):
                     help="the clients that put load on a cluster (default: librdkafka,java)")
     group.addoption("--chaos-seconds", type=int, default=40, metavar="N",
                     help="how long the chaos tests with random faults inject them (default: 40)")
+    group.addoption("--soak-seconds", type=int, default=3600, metavar="N",
+                    help="how long the soak test runs its load and faults (default: 3600)")

@@ -97,7 +97,7 @@ def dependency_groups(scenarios):
             groups.add("test-all")
         if test_id.startswith("install/"):
             groups.add("package")
-        if "chaos" in test_id.partition("::")[0]:
+        if "chaos" in test_id.partition("::")[0] or test_id.startswith("soak/"):
             groups.add("chaos")
     return sorted(groups)
 

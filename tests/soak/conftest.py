@@ -1,0 +1,3 @@
+"""The soak test uses the fixtures of the chaos suite."""
+
+from chaos.conftest import private_namespaces, testbed  # noqa: F401

@@ -1,0 +1,94 @@
+"""Runs mixed load, a hostile client and random faults against three nodes, and checks that memory use stays flat."""
+
+import contextlib
+import json
+import statistics
+import threading
+
+from chaos import faults
+from chaos.ground import ChaosGround, combined_nodes
+from chaos.hostile_client import HostileClient
+from harness.cluster import DOHLE
+from harness.process import Child
+from harness.scenario import check
+from interop import drivers
+
+MIB = 1 << 20
+SAMPLES = 360
+# Memory counts as flat if the last quarter of the run exceeds the second quarter by no more than this.
+ALLOWED_GROWTH_RATIO, ALLOWED_GROWTH_BYTES = 0.05, 4 * MIB
+# A restart would hide a leak, so only this node is ever killed.
+KILLED_NODE_ID = 3
+
+
+def possible_faults(node):
+    excluded = {faults.FullDisk} if node.node_id == KILLED_NODE_ID else {faults.FullDisk, faults.Killed}
+    return [fault for fault in faults.BORNE_BY[DOHLE] if fault not in excluded]
+
+
+@contextlib.contextmanager
+def memory_samples(nodes, interval_s, path):
+    """Yields a dictionary from node ids to lists, and appends each node's resident bytes to them at every interval."""
+    samples = {node.node_id: [] for node in nodes}
+    ending = threading.Event()
+
+    def sample():
+        with open(path, "w", buffering=1) as file:
+            while not ending.wait(interval_s):
+                for node in nodes:
+                    samples[node.node_id].append(node.resident_bytes())
+                print(*(values[-1] for values in samples.values()), file=file)
+
+    thread = threading.Thread(target=sample)
+    thread.start()
+    try:
+        yield samples
+    finally:
+        ending.set()
+        thread.join()
+
+
+def quarter_medians(values):
+    return [statistics.median(values[quarter * len(values) // 4:(quarter + 1) * len(values) // 4]) for quarter in range(4)]
+
+
+def test_soak(testbed, pytestconfig):
+    seconds = pytestconfig.getoption("soak_seconds")
+    settings = {"log.retention.check.interval.ms": "10000", "log.segment.delete.delay.ms": "1000"}
+    with ChaosGround(testbed, "soak", combined_nodes([DOHLE], 3), small_disks=False, **settings) as ground, \
+            contextlib.ExitStack() as clients:
+        checked = ground.topic("checked", 3)
+        for client in testbed.streams:
+            ground.stream(client, checked, rate=20, hasty=True)
+        ground.progress("at first", 90)
+
+        def start(name, *arguments):
+            child = Child([*drivers.python_command(name), ground.cluster.bootstrap, *arguments], ground.directory / f"{name}.log")
+            clients.callback(child.kill)
+            return child
+
+        bulk_topic = ground.topic("bulk", 6, **{"retention.bytes": 8 * MIB, "segment.bytes": 2 * MIB})
+        bulk = start("skewed_load", bulk_topic, json.dumps([30_000] * 6), json.dumps([[0, 1, 2], [3, 4, 5]]))
+        churn = start("churn")
+        hostile = clients.enter_context(HostileClient(ground.cluster, testbed.seed, ground.directory / "hostile.log"))
+        hostile.attack()
+
+        watched = [node for node in ground.nodes.values() if node.node_id != KILLED_NODE_ID]
+        with memory_samples(watched, seconds / SAMPLES, ground.directory / "memory.txt") as samples:
+            ground.inject_random_faults(seconds, possible_faults, rest_s=(1, 10))
+
+        hostile.finish()
+        for child in (bulk, churn):
+            check(child.process.poll() is None, f"A client has ended early.\n{child.log_tail()}")
+        rounds = sum(line.startswith("round ") for line in churn.lines)
+        print(f"{rounds} topics and groups were created and deleted, and {sum(json.loads(bulk.lines[-1])['in']) // MIB} MiB were written")
+        check(rounds > 0, f"No round of the short-lived clients succeeded.\n{churn.output_tail()}")
+        clients.close()
+        medians = {node_id: quarter_medians(values) for node_id, values in samples.items()}
+        for node_id, quarters in medians.items():
+            print(f"node {node_id}: median resident MiB by quarter:", *(f"{value / MIB:.1f}" for value in quarters), flush=True)
+        ground.settle(checked)
+
+        for node_id, (_, second, _, last) in medians.items():
+            check(last <= second * (1 + ALLOWED_GROWTH_RATIO) + ALLOWED_GROWTH_BYTES,
+                  f"The memory of node {node_id} grew from {second / MIB:.1f} MiB to {last / MIB:.1f} MiB.")
