@@ -141,6 +141,19 @@ TEST_F(LogTest, DuplicatesOfTheLastFiveBatchesGetTheirOffsets) {
   EXPECT_EQ(log_->log_end_offset(), Offset(13));
 }
 
+TEST_F(LogTest, RecognisesTheLastBatchesOfThePreviousLeaderAfterManyNewerOnes) {
+  Open();
+  for (int i = 0; i < 6; ++i) Append(ProducerBatchOf(9, 0, i, 1));
+  epoch_ = epoch_ + 1;
+  for (int i = 6; i < 20; ++i) Append(ProducerBatchOf(9, 0, i, 1));
+  for (const int sequence : {1, 5}) EXPECT_TRUE(Append(ProducerBatchOf(9, 0, sequence, 1)).duplicate);
+  for (const int sequence : {0, 6}) {
+    EXPECT_EQ(Append(ProducerBatchOf(9, 0, sequence, 1)).rejection,
+              AppendRejection::kOutOfOrderSequenceNumber);
+  }
+  EXPECT_EQ(log_->log_end_offset(), Offset(20));
+}
+
 TEST_F(LogTest, ProducerStateSurvivesRestartAndCrash) {
   config_.segment_bytes = 500;
   Open();

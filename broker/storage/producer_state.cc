@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace dohle::storage {
 namespace {
@@ -26,6 +27,7 @@ void SetEpoch(ProducerEntry& entry, ProducerEpoch epoch) {
   entry.epoch = epoch;
   entry.batch_count = 0;
   entry.batches_forgotten = false;
+  entry.first_inherited_sequence = entry.last_inherited_sequence = -1;
 }
 
 // Whether a batch that ends with `last_sequence` comes before one that begins with `first_sequence`, both
@@ -35,6 +37,24 @@ bool Precedes(int32_t last_sequence, int32_t first_sequence) {
   const uint32_t distance =
       (static_cast<uint32_t>(first_sequence) - static_cast<uint32_t>(last_sequence)) & INT32_MAX;
   return distance > 0 && distance < kHalf;
+}
+
+void NoteLeaderEpoch(ProducerEntry& entry, LeaderEpoch leader_epoch) {
+  const LeaderEpoch previous = std::exchange(entry.leader_epoch, leader_epoch);
+  if (previous == leader_epoch || previous.value() < 0 || entry.batch_count == 0) return;
+  entry.first_inherited_sequence = entry.batches[0].first_sequence();
+  entry.last_inherited_sequence = entry.last_sequence();
+}
+
+// Returns whether the batch repeats records that the previous leader appended.
+bool IsInherited(const ProducerEntry& entry, const BatchHeader& batch) {
+  if (entry.first_inherited_sequence < 0) return false;
+  const auto position = [&entry](int32_t sequence) {
+    return (static_cast<uint32_t>(sequence) - static_cast<uint32_t>(entry.first_inherited_sequence)) &
+           INT32_MAX;
+  };
+  return position(batch.base_sequence) <= position(batch.last_sequence()) &&
+         position(batch.last_sequence()) <= position(entry.last_inherited_sequence);
 }
 
 }  // namespace
@@ -81,8 +101,8 @@ ProducerStates::Verdict ProducerStates::Check(const BatchHeader& batch,
     }
     // Batches of one epoch are appended in order only, so what comes before the oldest that is known was
     // here.
-    if (entry->batches_forgotten && entry->batch_count > 0 && batch.base_sequence >= 0 &&
-        Precedes(batch.last_sequence(), entry->batches[0].first_sequence())) {
+    if ((entry->batches_forgotten || IsInherited(*entry, batch)) && entry->batch_count > 0 &&
+        batch.base_sequence >= 0 && Precedes(batch.last_sequence(), entry->batches[0].first_sequence())) {
       verdict.appended_before = entry->batches[0].first_offset();
       return verdict;
     }
@@ -141,6 +161,7 @@ std::optional<CompletedTransaction> ProducerStates::Apply(const BatchHeader& bat
   if (!batch.control()) {
     ProducerEntry& entry = EntryFor(batch.producer_id);
     SetEpoch(entry, batch.producer_epoch);
+    NoteLeaderEpoch(entry, batch.leader_epoch);
     AddBatch(entry,
              {batch.last_sequence(), batch.last_offset(), batch.last_offset_delta, batch.max_timestamp});
     entry.last_timestamp_ms = batch.max_timestamp;

@@ -38,6 +38,14 @@ struct ProducerEntry {
   uint8_t batch_count = 0;
   // Out of a snapshot, which holds the last batch alone: those before it were here, but are forgotten.
   bool batches_forgotten = false;
+  // The leader epoch of the last batch, or -1 if it is unknown.
+  LeaderEpoch leader_epoch{-1};
+  // The sequences of the batches that were retained when the leader changed, or -1. A Java producer limits
+  // its outstanding batches per connection, so it may repeat one of these after it has sent any number of
+  // newer batches to the new leader. If that repetition were rejected, the producer would retry it until its
+  // delivery timeout.
+  int32_t first_inherited_sequence = -1;
+  int32_t last_inherited_sequence = -1;
 
   const ProducerBatch* last_batch() const { return batch_count == 0 ? nullptr : &batches[batch_count - 1]; }
   int32_t last_sequence() const { return batch_count == 0 ? -1 : last_batch()->last_sequence; }
