@@ -12,6 +12,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/server/request_context.h"
+#include "lib/base/string_map.h"
 
 namespace dohle::server {
 
@@ -38,7 +39,12 @@ bool AdmitEntries(RequestContext& context, size_t entries);
 
 // Identifies a partition in a request. The name borrows from the request.
 using PartitionName = std::pair<std::string_view, int32_t>;
+struct PartitionNameHash {
+  size_t operator()(const PartitionName& name) const {
+    return absl::HashOf(StringHash()(name.first), name.second);
+  }
+};
 template <typename Value>
-using PartitionNameMap = absl::flat_hash_map<PartitionName, Value>;
+using PartitionNameMap = absl::flat_hash_map<PartitionName, Value, PartitionNameHash>;
 
 }  // namespace dohle::server

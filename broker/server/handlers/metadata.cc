@@ -19,6 +19,7 @@
 #include "broker/server/request_entries.h"
 #include "broker/server/services.h"
 #include "broker/server/suspected_brokers.h"
+#include "lib/base/string_map.h"
 #include "lib/env/time_slice.h"
 #include "lib/env/yield.h"
 #include "lib/kafka/messages/metadata_request.h"
@@ -55,7 +56,7 @@ env::Task<DistinctTopics> RemoveRepeatedTopics(const MetadataRequest& request) {
   DistinctTopics topics;
   if (!request.topics) co_return topics;
   absl::flat_hash_set<TopicId> ids;
-  absl::flat_hash_set<std::string_view> names;
+  absl::flat_hash_set<std::string_view, StringHash> names;
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const auto& topic : *request.topics) {
     if (slice.IsOver()) co_await slice.Pause();
