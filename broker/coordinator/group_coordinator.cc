@@ -257,7 +257,7 @@ env::Task<kafka::LeaveGroupResponse> GroupCoordinator::LeaveGroup(const kafka::L
 }
 
 env::Task<kafka::DescribeGroupsResponse> GroupCoordinator::DescribeGroups(
-    std::vector<std::string_view> group_ids, int16_t version) {
+    std::vector<std::string_view> group_ids, int16_t version, ResponseGate may_hold) {
   kafka::DescribeGroupsResponse response;
   if (group_ids.size() > kMaxGroupRequestElements) {
     AddDescribeError(group_ids.front(), ErrorCode::kInvalidRequest, &response);
@@ -271,6 +271,9 @@ env::Task<kafka::DescribeGroupsResponse> GroupCoordinator::DescribeGroups(
     size_t next = 0;
     ErrorCode error = ErrorCode::kNone;
     while (next < ids.size() && error == ErrorCode::kNone && member_bytes < kMaxGroupResponseBytes) {
+      const size_t response_bytes =
+          member_bytes + response.groups.size() * sizeof(kafka::DescribeGroupsResponse::DescribedGroup);
+      if (may_hold && !may_hold(response_bytes)) co_return kafka::DescribeGroupsResponse();
       if (next > 0) co_await env::Yield();
       absl::AnyInvocable<void(const GroupShard&)> describe = [&](const GroupShard& shard) {
         for (size_t work_bytes = 0; next < ids.size() && work_bytes < kMaxBytesPerTurn; ++next) {
@@ -288,7 +291,8 @@ env::Task<kafka::DescribeGroupsResponse> GroupCoordinator::DescribeGroups(
   co_return response;
 }
 
-env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::ListGroupsRequest& request) {
+env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::ListGroupsRequest& request,
+                                                                  ResponseGate may_hold) {
   kafka::ListGroupsResponse response;
   if (request.states_filter.size() + request.types_filter.size() > kMaxGroupRequestElements) {
     response.error_code = Code(ErrorCode::kInvalidRequest);
@@ -297,13 +301,19 @@ env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::L
   const GroupFilter filter(request);
   const std::shared_ptr<const Shards> all = shards();
   env::Pace pace(kMaxBytesPerTurn);
+  size_t response_bytes = 0;
   for (ShardDriver* shard : *all) {
+    const size_t listed_before = response.groups.size();
     size_t group_count = 0;
     absl::AnyInvocable<void(const GroupShard&)> look = [&](const GroupShard& groups) {
       groups.List(filter, &response.groups);
       group_count = groups.group_count();
     };
     const ErrorCode error = co_await shard->Look(std::move(look));
+    for (const auto& group : std::span(response.groups).subspan(listed_before)) {
+      response_bytes += sizeof(group) + group.group_id.size() + group.protocol_type.size();
+    }
+    if (may_hold && !may_hold(response_bytes)) co_return kafka::ListGroupsResponse();
     if (pace.IsPauseDue(group_count * kWorkBytesPerGroup)) co_await env::Yield();
     if (error == ErrorCode::kNone || error == ErrorCode::kNotCoordinator) continue;
     response.groups.clear();

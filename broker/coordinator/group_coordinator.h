@@ -73,6 +73,12 @@ struct CoordinatorStats {
 // Whether topics may be read (or described) by whoever asks. Empty: all of them.
 using TopicFilter = std::function<bool(std::string_view topic)>;
 
+// Decides whether a partly built response may stay in memory. The coordinator calls the function on the
+// caller's executor before it pauses, and passes the estimated memory of the response so far. If the result
+// is false, the coordinator returns an empty response that must not be sent. An empty function allows any
+// size.
+using ResponseGate = std::function<bool(size_t response_bytes)>;
+
 class GroupCoordinator {
  public:
   struct Parts {
@@ -122,14 +128,16 @@ class GroupCoordinator {
   // A group, topic or partition that the request repeats appears in the response only once.
   // `may_describe_group`: groups that it refuses are answered with GROUP_AUTHORIZATION_FAILED.
   env::Task<kafka::OffsetFetchResponse> OffsetFetch(const kafka::OffsetFetchRequest& request, int16_t version,
-                                                    TopicFilter may_describe_group, TopicFilter may_describe);
+                                                    TopicFilter may_describe_group, TopicFilter may_describe,
+                                                    ResponseGate may_hold = nullptr);
   env::Task<kafka::OffsetDeleteResponse> OffsetDelete(const kafka::OffsetDeleteRequest& request,
                                                       TopicFilter may_read);
   // Without authorized_operations, which the caller fills in. Answers in no order, and once for each distinct
   // group.
   env::Task<kafka::DescribeGroupsResponse> DescribeGroups(std::vector<std::string_view> group_ids,
-                                                          int16_t version);
-  env::Task<kafka::ListGroupsResponse> ListGroups(const kafka::ListGroupsRequest& request);
+                                                          int16_t version, ResponseGate may_hold = nullptr);
+  env::Task<kafka::ListGroupsResponse> ListGroups(const kafka::ListGroupsRequest& request,
+                                                  ResponseGate may_hold = nullptr);
   env::Task<kafka::DeleteGroupsResponse> DeleteGroups(std::vector<std::string_view> group_ids);
 
   // Calls `visitor` for every group of every loaded shard, including empty groups. The visitor runs in the

@@ -370,7 +370,8 @@ env::Task<kafka::OffsetCommitResponse> GroupCoordinator::OffsetCommit(
 env::Task<kafka::OffsetFetchResponse> GroupCoordinator::OffsetFetch(const kafka::OffsetFetchRequest& request,
                                                                     int16_t version,
                                                                     TopicFilter may_describe_group,
-                                                                    TopicFilter may_describe) {
+                                                                    TopicFilter may_describe,
+                                                                    ResponseGate may_hold) {
   size_t element_count = request.groups.size() + CountFetchElements(request.topics);
   for (const FetchGroupRequest& group : request.groups) element_count += CountFetchElements(group.topics);
   if (element_count > kMaxGroupRequestElements) co_return RefuseOversizedFetch(request, version);
@@ -395,6 +396,10 @@ env::Task<kafka::OffsetFetchResponse> GroupCoordinator::OffsetFetch(const kafka:
     response_bytes += bytes;
     const size_t work_bytes = kMaxBytesPerTurn / kElementsPerTurn + answer.group_id.size() + bytes;
     answers.push_back(std::move(answer));
+    // A consumer asks for one group, so its request neither pauses here nor is refused.
+    if (answers.size() == groups.size()) break;
+    if (may_hold && !may_hold(response_bytes + answers.size() * sizeof(FetchedGroup)))
+      co_return kafka::OffsetFetchResponse();
     if (pace.IsPauseDue(work_bytes)) co_await env::Yield();
   }
   co_return ToResponse(std::move(answers), version);

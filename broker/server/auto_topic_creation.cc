@@ -1,5 +1,6 @@
 #include "broker/server/auto_topic_creation.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -20,6 +21,11 @@ using kafka::CreateTopicsRequest;
 
 constexpr int32_t kBrokerDefault = -1;
 constexpr absl::Duration kCreationTimeout = absl::Seconds(5);  // clients ask again by themselves
+// The controller refuses a whole request that needs more than 10,000 records. This limit is much lower, so
+// that the brokers can create the logs before the client's request times out.
+constexpr int64_t kMaxPartitionsPerRequest = 1000;
+// A request that the controller refuses as too large is repeated with this many times fewer topics.
+constexpr size_t kShrinkFactor = 10;
 
 void AddConfig(std::string_view name, std::string value, CreateTopicsRequest::CreatableTopic* topic) {
   CreateTopicsRequest::CreatableTopicConfig config;
@@ -37,11 +43,18 @@ void MakeOffsetsTopic(const InternalTopicConfig& config, CreateTopicsRequest::Cr
   AddConfig("compression.type", "producer", topic);
 }
 
+bool IsRefusedAsTooLarge(const kafka::CreateTopicsResponse& response) {
+  return std::ranges::all_of(response.topics, [](const auto& result) {
+    return static_cast<kafka::ErrorCode>(result.error_code) == kafka::ErrorCode::kPolicyViolation;
+  });
+}
+
 }  // namespace
 
 env::Task<StringMap<kafka::ErrorCode>> CreateTopicsAutomatically(Services& services,
                                                                  std::vector<std::string> names) {
   CreateTopicsRequest request;
+  int64_t partitions = 0;
   for (const std::string& name : names) {
     CreateTopicsRequest::CreatableTopic topic;
     topic.name = name;
@@ -52,11 +65,19 @@ env::Task<StringMap<kafka::ErrorCode>> CreateTopicsAutomatically(Services& servi
                                                         ? services.config.default_replication_factor
                                                         : kBrokerDefault);
     if (name == kConsumerOffsetsTopic) MakeOffsetsTopic(services.config.groups.offsets_topic, &topic);
+    partitions += std::max(1, topic.num_partitions);
+    if (partitions > kMaxPartitionsPerRequest && !request.topics.empty()) break;
     request.topics.push_back(std::move(topic));
   }
   StringMap<kafka::ErrorCode> failed;
   auto created =
       co_await services.controller_channel.Call<kafka::CreateTopicsResponse>(request, kCreationTimeout);
+  // This broker does not know the controller's default number of partitions, so it finds a size by trial.
+  while (created.ok() && request.topics.size() > 1 && IsRefusedAsTooLarge(created->message)) {
+    request.topics.resize(std::max<size_t>(1, request.topics.size() / kShrinkFactor));
+    created =
+        co_await services.controller_channel.Call<kafka::CreateTopicsResponse>(request, kCreationTimeout);
+  }
   if (!created.ok()) {
     for (const std::string& name : names) failed.emplace(name, ControllerError(created.status()));
     co_return failed;
@@ -72,6 +93,8 @@ env::Task<StringMap<kafka::ErrorCode>> CreateTopicsAutomatically(Services& servi
     }
     failed.emplace(std::string(result.name.view()), error);
   }
+  for (size_t i = request.topics.size(); i < names.size(); ++i)
+    failed.emplace(names[i], kafka::ErrorCode::kUnknownTopicOrPartition);
   co_return failed;
 }
 

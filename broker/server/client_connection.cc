@@ -25,6 +25,9 @@ int64_t Us(env::MonotonicTime from, env::MonotonicTime to) {
   return (to.nanoseconds() - from.nanoseconds()) / 1000;
 }
 
+// Returns whether the request is a JoinGroup or SyncGroup request, which may wait for many minutes.
+bool WaitsForGroup(const RequestContext& context) { return context.discard_request != nullptr; }
+
 // An answered request, for its metrics.
 struct Sent {
   const ApiMetrics* metrics;
@@ -82,7 +85,12 @@ void ClientConnection::Close(CloseReason reason) {
   stream_->Close();
   memory_.EndRequest();
   EndLongPolls();
-  for (const auto& exchange : exchanges_) DiscardAnswer(*exchange);
+  DiscardFinishedExchanges();
+  // Nothing can end these requests early, so their charge could not be reclaimed. The coordinator's budget
+  // limits their number instead, because a member has only one waiting request of each kind.
+  for (const auto& exchange : exchanges_) {
+    if (WaitsForGroup(exchange->context)) memory_.Release(std::exchange(exchange->overhead_bytes, 0));
+  }
   WakeReader();
 }
 
@@ -146,9 +154,13 @@ void ClientConnection::Reclaim(bool urgent) {
   if (urgent && (writing_ || stalled_for > absl::ZeroDuration() || memory_.waits_for_memory()))
     return CloseForMemory();
   if (writing_) return;
-  // Finished responses may be stuck behind a request that waits for a long time, such as JoinGroup.
+  // Finished responses may be stuck behind a request that waits for a long time, such as JoinGroup. Only
+  // the memory that Close() would release counts, which spares a producer that waits for replication.
   size_t queued_bytes = 0;
-  for (const auto& exchange : exchanges_) queued_bytes += exchange->answer_bytes;
+  for (const auto& exchange : exchanges_) {
+    if (exchange->done || WaitsForGroup(exchange->context))
+      queued_bytes += exchange->overhead_bytes + exchange->answer_bytes;
+  }
   if (2 * queued_bytes > memory_.used_bytes()) CloseForMemory();
 }
 
@@ -162,9 +174,18 @@ bool ClientConnection::EndLongPolls() {
   return any;
 }
 
-void ClientConnection::DiscardAnswer(Exchange& exchange) {
-  exchange.answer.reset();
-  memory_.Release(std::exchange(exchange.answer_bytes, 0));
+void ClientConnection::DiscardFinishedExchanges() {
+  const env::MonotonicTime now = stream_->executor().clock().Now();
+  for (const auto& exchange : exchanges_) {
+    if (!exchange->done) continue;
+    const RequestContext& context = exchange->context;
+    if (context.metrics != nullptr)
+      Sent{context.metrics, context.received_at, exchange->done_at, context.remote_us}.Count(now, now);
+    memory_.Release(exchange->overhead_bytes + exchange->answer_bytes);
+    AddWaitingAnswers(-1);
+  }
+  std::erase_if(exchanges_, [](const auto& exchange) { return exchange->done; });
+  UpdateHandlerWait();
 }
 
 void ClientConnection::UpdateHandlerWait() {
@@ -204,7 +225,8 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
     metrics_.incoming_bytes.Increment(frame->bytes().size() + kSizeBytes);
     exchanges_.push_back(std::make_unique<Exchange>(std::move(*frame), services_, info_, last_active_));
     Exchange* exchange = exchanges_.back().get();
-    memory_.Charge(kRequestOverheadBytes);
+    exchange->overhead_bytes = kRequestOverheadBytes;
+    memory_.Charge(exchange->overhead_bytes);
     UpdateHandlerWait();
     // A handler that has waited before it says so finds the reader asleep.
     exchange->context.OnNextAllowed([this] { WakeReader(); });
@@ -213,6 +235,8 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
     co_await GoOn{this};
   }
   Close(CloseReason::kClient);
+  // A waiting request may keep this object alive for a long time.
+  frames_.DiscardBuffer();
   metrics_.connections_closed.Increment();
   if (info_.on_end) std::exchange(info_.on_end, nullptr)();
   if (on_end_) on_end_();
@@ -225,15 +249,18 @@ env::Task<void> ClientConnection::Answer(std::shared_ptr<ClientConnection> self,
   exchange->done_at = last_active_;
   exchange->context.FreeFrame(0);
   exchange->context.ReleaseMemory();
-  if (info_.closed) exchange->answer.reset();
+  AddWaitingAnswers(1);
+  if (info_.closed) {
+    DiscardFinishedExchanges();
+    co_return;
+  }
   if (exchange->answer) {
     exchange->answer_bytes = MemoryOf(*exchange->answer);
     memory_.Charge(exchange->answer_bytes);
     const bool must_queue = writing_ || exchange != exchanges_.front().get();
     if (must_queue && exchange->answer_bytes > kMemoryAllowanceBytes && memory_.must_not_keep_memory())
-      CloseForMemory();
+      CloseForMemory();  // This destroys `exchange`.
   }
-  AddWaitingAnswers(1);
   WakeReader();
   if (!writing_) co_await WriteAnswers(std::move(self));
 }
@@ -250,7 +277,7 @@ env::Task<void> ClientConnection::WriteAnswers([[maybe_unused]] std::shared_ptr<
     while (!exchanges_.empty() && exchanges_.front()->done && !close) {
       Exchange& first = *exchanges_.front();
       close = first.context.close_reason();
-      charged_bytes += kRequestOverheadBytes + first.answer_bytes;
+      charged_bytes += first.overhead_bytes + first.answer_bytes;
       if (first.context.metrics != nullptr) {
         sent.push_back(
             {first.context.metrics, first.context.received_at, first.done_at, first.context.remote_us});

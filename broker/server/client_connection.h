@@ -69,7 +69,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
     Frame frame;
     RequestContext context;
     std::optional<kafka::EncodedMessage> answer;
-    size_t answer_bytes = 0;  // This much memory is charged for the answer.
+    size_t answer_bytes = 0;    // This much memory is charged for the answer.
+    size_t overhead_bytes = 0;  // This much memory is charged for the exchange itself.
     bool done = false;
     env::MonotonicTime done_at;
   };
@@ -85,7 +86,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   void Reclaim(bool urgent);
   // Makes all long polls respond now. Returns whether there were any.
   bool EndLongPolls();
-  void DiscardAnswer(Exchange& exchange);
+  // Frees the finished exchanges of a closed connection, wherever they are in the queue.
+  void DiscardFinishedExchanges();
   void UpdateHandlerWait();
   // May the next request start now?
   bool MayGoOn() const;

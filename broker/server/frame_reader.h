@@ -69,6 +69,9 @@ class FrameReader {
   // The reader reports to the account when it waits for the rest of a frame. It has no timeout of its own.
   env::Task<StatusOr<Frame>> Next();
 
+  // Frees the bytes that have been read ahead. Next() must not be running, and must not be called afterwards.
+  void DiscardBuffer() { Consume(unconsumed().size()); }
+
   // Returns whether the reader has waited for the start of a frame since the last call. In that case, other
   // connections have had their turn.
   bool TakeWaited() { return std::exchange(waited_, false); }

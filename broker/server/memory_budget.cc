@@ -26,6 +26,8 @@ constexpr int64_t kUrgentEighths = 9;
 constexpr int64_t kUrgentTargetEighths = 5;
 // One address may use this many eighths of each level.
 constexpr int64_t kAddressEighths = 7;
+// A request that is being received holds at most this much memory besides its own buffer.
+constexpr auto kMaxReadAheadBytes = static_cast<int64_t>(2 * kReadChunkBytes + kMemoryAllowanceBytes);
 
 }  // namespace
 
@@ -54,6 +56,7 @@ void MemoryBudget::Join(Member& member) {
   Address& address = addresses_[member.address];
   ++address.members;
   member.address_bytes_ = &address.bytes;
+  member.address_waiting_bytes_ = &address.waiting_bytes;
 }
 
 void MemoryBudget::Leave(Member& member) {
@@ -117,8 +120,11 @@ std::shared_ptr<env::OneShot<bool>> MemoryBudget::Enqueue(Member& member, int64_
   auto granted = std::make_shared<env::OneShot<bool>>();
   const std::lock_guard<std::mutex> lock(mutex_);
   member.missing_bytes_ = missing_bytes;
+  const int64_t held_bytes =
+      std::min(member.bytes_.load(), request_bytes - missing_bytes + kMaxReadAheadBytes);
+  *member.address_waiting_bytes_ += held_bytes;
   ClassOf(request_bytes)
-      .waiters.emplace(std::pair(missing_bytes, member.id_), Waiter{&member, bytes, granted});
+      .waiters.emplace(std::pair(missing_bytes, member.id_), Waiter{&member, bytes, held_bytes, granted});
   ++waiting_requests_;
   Grant();
   if (waiting_requests() > 0) StartReclaimTimer(*member.executor);
@@ -131,6 +137,7 @@ void MemoryBudget::EndRequest(Member& member) {
     if (size_class.overdrawing == &member) size_class.overdrawing = nullptr;
     const auto waiter = size_class.waiters.find(std::pair(member.missing_bytes_, member.id_));
     if (waiter == size_class.waiters.end()) continue;
+    *member.address_waiting_bytes_ -= waiter->second.held_bytes;
     waiter->second.granted->Set(false);
     size_class.waiters.erase(waiter);
     --waiting_requests_;
@@ -138,17 +145,35 @@ void MemoryBudget::EndRequest(Member& member) {
   Grant();
 }
 
+bool MemoryBudget::MayOverdraw(const Member& member, int64_t share_bytes) {
+  const int64_t address_bytes = member.address_bytes_->load();
+  if (address_bytes <= share_bytes || address_bytes == member.bytes_.load()) return true;
+  // Complete requests and responses release their memory sooner or later, but waiting requests do not. If
+  // those hold nearly all of the address's memory, one of them must continue to avoid a deadlock.
+  return address_bytes - *member.address_waiting_bytes_ <= Eighths(share_bytes, 1);
+}
+
 void MemoryBudget::Grant() {
   for (SizeClass& size_class : classes_) {
-    while (!size_class.waiters.empty()) {
-      const Waiter& first = size_class.waiters.begin()->second;
-      if (!Fits(*first.member, first.bytes, size_class.wait_level_bytes)) {
-        if (size_class.overdrawing != nullptr || used_bytes() > size_class.overdraft_level_bytes) break;
-        size_class.overdrawing = first.member;
+    const int64_t share_bytes = Eighths(size_class.wait_level_bytes, kAddressEighths);
+    for (auto next = size_class.waiters.begin(); next != size_class.waiters.end();) {
+      const Waiter& waiter = next->second;
+      Member& member = *waiter.member;
+      if (!Fits(member, waiter.bytes, size_class.wait_level_bytes)) {
+        const bool overdraft_is_free =
+            size_class.overdrawing == nullptr && used_bytes() <= size_class.overdraft_level_bytes;
+        if (!overdraft_is_free && used_bytes() + waiter.bytes > size_class.wait_level_bytes) break;
+        if (!overdraft_is_free || !MayOverdraw(member, share_bytes)) {
+          // This request waits because of its address, which must not delay the requests of other addresses.
+          ++next;
+          continue;
+        }
+        size_class.overdrawing = &member;
       }
-      Count(*first.member, first.bytes);
-      first.granted->Set(true);
-      size_class.waiters.erase(size_class.waiters.begin());
+      Count(member, waiter.bytes);
+      *member.address_waiting_bytes_ -= waiter.held_bytes;
+      waiter.granted->Set(true);
+      next = size_class.waiters.erase(next);
       --waiting_requests_;
     }
   }

@@ -6,9 +6,10 @@
 //     usage than small ones, and one address cannot use all of any level. The waiting request with the fewest
 //     missing bytes continues first.
 //  2. One request of each size class may overdraw the budget until it is complete. Partly received requests
-//     therefore cannot deadlock each other.
+//     therefore cannot deadlock each other. An address that is above its share gets this overdraft only if
+//     its waiting requests could not continue otherwise.
 //  3. While requests wait, the connections that hold much memory and make no progress are asked to free it.
-//  4. Responses are charged after they have been built, so they can exceed the limit. Well above the limit,
+//  4. Responses do not wait for memory, so they can exceed the limit. Well above the limit,
 //     connections are asked to free memory without a grace period, and finally exhausted() becomes true.
 //
 // The class is thread-safe and must be owned by a shared_ptr. Charging and releasing take no lock unless
@@ -53,6 +54,7 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
     std::atomic<int64_t> bytes_{0};
     std::atomic<int64_t>* address_bytes_ = nullptr;
     // The budget's mutex guards the remaining fields.
+    int64_t* address_waiting_bytes_ = nullptr;
     uint64_t id_ = 0;
     std::optional<env::MonotonicTime> asked_at_;
     int64_t missing_bytes_ = 0;  // This is a part of the member's key while it waits.
@@ -93,6 +95,7 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   struct Waiter {
     Member* member;
     int64_t bytes;
+    int64_t held_bytes;  // The member already holds this much memory for the waiting request.
     std::shared_ptr<env::OneShot<bool>> granted;
   };
   struct SizeClass {
@@ -104,6 +107,7 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   };
   struct Address {
     std::atomic<int64_t> bytes{0};
+    int64_t waiting_bytes = 0;  // This is the sum of `held_bytes` of the address's waiters.
     int64_t members = 0;
   };
 
@@ -113,6 +117,7 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   void OnReclaimTimer(env::Executor& executor);
 
   // These functions require the mutex.
+  static bool MayOverdraw(const Member& member, int64_t share_bytes);
   void Grant();
   void StartReclaimTimer(env::Executor& executor);
   void Reclaim(env::MonotonicTime now, bool urgent);

@@ -38,14 +38,16 @@ class MemoryBudgetTest : public testing::Test {
     executor_.Post(std::move(function));
     world_.RunFor(absl::Milliseconds(10));
   }
-  static env::Task<void> ChargeAndRecord(Peer* peer, size_t bytes, size_t request_bytes) {
-    const bool charged = co_await peer->account.ChargeForRequest(bytes, request_bytes, request_bytes);
+  static env::Task<void> ChargeAndRecord(Peer* peer, size_t bytes, size_t request_bytes,
+                                         size_t missing_bytes) {
+    const bool charged = co_await peer->account.ChargeForRequest(bytes, request_bytes, missing_bytes);
     peer->results.push_back(charged);
   }
   // Returns whether the charge succeeds without waiting.
-  bool Request(Peer& peer, size_t bytes, size_t request_bytes) {
+  bool Request(Peer& peer, size_t bytes, size_t request_bytes, size_t received_bytes = 0) {
+    const size_t missing_bytes = request_bytes - received_bytes;
     const size_t before = peer.results.size();
-    OnExecutor([&] { env::Spawn(executor_, ChargeAndRecord(&peer, bytes, request_bytes)); });
+    OnExecutor([&] { env::Spawn(executor_, ChargeAndRecord(&peer, bytes, request_bytes, missing_bytes)); });
     return peer.results.size() > before;
   }
 
@@ -84,6 +86,38 @@ TEST_F(MemoryBudgetTest, OneAddressCannotUseEverything) {
   while (Request(Add(), kMiB, kMiB)) ++granted;
   EXPECT_EQ(granted, 43) << "The address gets 7/8 of 48 MiB, and one request overdraws.";
   EXPECT_TRUE(Request(Add("10.0.0.2"), kMiB, kMiB));
+}
+
+TEST_F(MemoryBudgetTest, AnAddressAboveItsShareDoesNotGetTheOverdraftAgain) {
+  // The requests are received completely, but they keep their memory.
+  int granted = 0;
+  while (Request(Add(), kMiB, kMiB)) {
+    ++granted;
+    OnExecutor([&] { peers_.back().account.EndRequest(); });
+  }
+  EXPECT_EQ(granted, 43);
+  Peer& waiting = peers_.back();
+  EXPECT_TRUE(Request(Add("10.0.0.2"), 2 * kMiB, 2 * kMiB));
+  EXPECT_TRUE(Request(Add("10.0.0.2"), 2 * kMiB, 2 * kMiB));
+  EXPECT_TRUE(Request(Add("10.0.0.2"), 2 * kMiB, 2 * kMiB)) << "Another address gets the overdraft.";
+  EXPECT_TRUE(waiting.results.empty());
+}
+
+TEST_F(MemoryBudgetTest, PartialRequestsAboveTheShareOfTheirAddressDoNotDeadlock) {
+  // Concurrent charges can take an address above its share, which is 14 MiB for large requests.
+  Peer& first = Add();
+  Peer& second = Add();
+  OnExecutor([&] {
+    first.account.Charge(8 * kMiB);
+    second.account.Charge(8 * kMiB);
+  });
+  EXPECT_FALSE(Request(first, 8 * kMiB, 16 * kMiB, 8 * kMiB));
+  EXPECT_FALSE(Request(second, 8 * kMiB, 16 * kMiB, 8 * kMiB));
+  ASSERT_EQ(first.results, std::vector<bool>{true});
+  OnExecutor([&] { first.account.EndRequest(); });
+  EXPECT_TRUE(second.results.empty());
+  OnExecutor([&] { first.account.Release(16 * kMiB); });
+  EXPECT_EQ(second.results, std::vector<bool>{true});
 }
 
 TEST_F(MemoryBudgetTest, AnAbandonedRequestStopsWaiting) {

@@ -263,3 +263,23 @@ def test_ten_thousand_groups_with_a_million_offsets_fit_into_the_budget(coordina
     coordinator.node.stop()
     coordinator.start_again()
     coordinator.check_committed("group-09999", 7)
+
+
+def test_concurrent_descriptions_of_large_groups_are_bounded(coordinator):
+    groups = [f"large-{number}" for number in range(30)]
+    for group in groups:
+        joined = coordinator.ask("JoinGroup", 2, **join_body(group))
+        equal(0, coordinator.sync(group, joined, bytes(600_000)), f"the error code of the assignment of {group}")
+    request = coordinator.protocol.request("DescribeGroups", 3, {"groups": groups})
+    connections = [coordinator.connect() for _ in range(80)]
+    # The broker is paused so that it finds all requests at once.
+    coordinator.node.pause()
+    for connection in connections:
+        connection.send(request)
+    coordinator.node.resume()
+    for connection in connections:
+        connection.receive()
+    peak_bytes = coordinator.peak_resident_bytes()
+    print(f"The broker's peak resident memory was {peak_bytes // MIB} MiB.")
+    check(peak_bytes < 900 * MIB, f"The broker used {peak_bytes // MIB} MiB.")
+    coordinator.check_committed("billing", 42)

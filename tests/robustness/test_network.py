@@ -182,15 +182,59 @@ def test_fetch_sessions_are_bounded(node, protocol):
 
 
 def test_a_waiting_group_member_does_not_keep_its_request(node, protocol, connect):
+    join = start_endless_rebalance(node, protocol)
+    for _ in range(6):
+        connect(node.port).sendall(framed(join + bytes(60 * MIB)))
+    eventually(lambda: metric(node, "dohle_memory_pool_used_bytes", "clients") < MIB, "the requests are freed")
+
+
+def test_responses_are_charged_while_they_are_built(node, protocol, connect):
+    resources = [{"resourceType": 4, "resourceName": "1", "configurationKeys": None}] * 500
+    request = framed(protocol.request("DescribeConfigs", 3, {"resources": resources, "includeSynonyms": True}))
+    clients = [connect(node.port) for _ in range(70)]
+    send_to_all(clients, request)
+    for client in clients:
+        client.settimeout(120)
+        with contextlib.suppress(ConnectionError):
+            client.recv(1)
+    # The responses would take 1,900 MiB. The broker's estimates leave out the overhead of the allocator.
+    check_peak_memory(node, 900 * MIB)
+    check_produce(node, protocol)
+
+
+def start_endless_rebalance(node, protocol):
+    """Returns a JoinGroup request that waits for ten minutes, because the group's first member never rejoins."""
     body = {"groupId": "g", "sessionTimeoutMs": 600_000, "rebalanceTimeoutMs": 600_000, "protocolType": "consumer",
             "protocols": [{"name": "range", "metadata": b""}]}
     join = protocol.request("JoinGroup", 3, body)
     eventually(lambda: node.cluster.state.ask(node, "FindCoordinator", 2, {"key": "g"})["errorCode"] == 0, "the group has a coordinator")
     eventually(lambda: protocol.response("JoinGroup", 3, exchange(node, join))[1]["errorCode"] == 0, "the first member joins")
-    # The first member never rejoins, so the others wait for ten minutes.
-    for _ in range(6):
-        connect(node.port).sendall(framed(join + bytes(60 * MIB)))
-    eventually(lambda: metric(node, "dohle_memory_pool_used_bytes", "clients") < MIB, "the requests are freed")
+    return join
+
+
+@pytest.mark.parametrize("queued_api", ["ApiVersions", "JoinGroup"])
+def test_a_closed_connection_releases_requests_behind_a_waiting_member(node, protocol, connect, queued_api):
+    def used_bytes():
+        return metric(node, "dohle_memory_pool_used_bytes", "clients")
+
+    join = start_endless_rebalance(node, protocol)
+    queued = join if queued_api == "JoinGroup" else protocol.request("ApiVersions", 0, {})
+    client = connect(node.port)
+    client.sendall(framed(join) + framed(queued) * 100)
+    eventually(lambda: used_bytes() > 150_000, "the requests are queued")
+    client.close()
+    eventually(lambda: used_bytes() == 0, "the memory is released", 10)
+
+
+def test_requests_behind_a_waiting_member_give_way(new_cluster, protocol, connect):
+    cluster = new_cluster(1, overrides={**SINGLE_NODE, "queued.max.request.bytes": str(4 * MIB), "socket.request.max.bytes": str(MIB)}).start()
+    node = cluster.nodes[1]
+    join = start_endless_rebalance(node, protocol)
+    # The broker stops reading from these connections, because each has too many open requests.
+    for _ in range(40):
+        connect(node.port).sendall(framed(join) * 130)
+    eventually(lambda: metric(node, "dohle_connections_closed_total", '"memory"') > 0, "a connection is closed", 20)
+    eventually(lambda: metric(node, "dohle_memory_pool_used_bytes", "clients") <= 4 * MIB, "the pool returns to its limit", 20)
 
 
 def test_a_flood_of_connections_does_not_stop_replication(new_cluster, protocol, connect):

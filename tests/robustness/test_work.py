@@ -6,6 +6,7 @@ import contextlib
 import pytest
 
 from harness import wire
+from harness.cluster import BROKER
 from harness.compression_bombs import bomb
 from harness.process import PATIENCE
 from harness.scenario import check, equal, eventually
@@ -191,6 +192,38 @@ def test_fetch_merges_repeated_partitions_and_limits_its_response(broker):
     everything = broker.protocol.request("Fetch", 4, fetch([(index, 0) for index in range(16)]))
     size = measure(broker.node, broker.node.port, everything, 0).response_bytes
     check(50 * MB < size < 56 * MB, f"the response has {size} bytes, but fetch.max.bytes is 55 MiB")
+
+
+@pytest.mark.parametrize("default_of", ["broker", "controller"])
+def test_automatic_creation_makes_progress_with_many_partitions(new_cluster, broker_kind, default_of):
+    cluster = new_cluster(1, overrides={"auto.create.topics.enable": "true", "default.replication.factor": "1", "num.partitions": None})
+    broker = cluster.add(2, broker_kind, BROKER)
+    (broker if default_of == "broker" else cluster.nodes[1]).overrides["num.partitions"] = "50"
+    cluster.start()
+    names = [{"name": f"topic-{number}"} for number in range(200)]
+    cluster.state.ask(broker, "Metadata", 4, {"topics": names, "allowAutoTopicCreation": True})
+
+    def partition_counts():
+        topics = cluster.state.ask(broker, "Metadata", 4, {"topics": names, "allowAutoTopicCreation": False})["topics"]
+        return [len(topic["partitions"]) for topic in topics if topic["partitions"]]
+
+    equal([50] * 20, eventually(partition_counts, "some topics exist", 20), "the partitions of the created topics")
+
+
+def test_description_of_large_topic_settings_fits_into_a_response(broker):
+    # These broker defaults appear as synonyms, and they add 150 KB to the description of every topic.
+    keys = ["log.retention.ms", "log.retention.bytes", "log.segment.bytes", "log.roll.ms", "log.cleaner.delete.retention.ms"]
+    configs = [{"name": key, "configOperation": 0, "value": "1000000000".zfill(30_000)} for key in keys]
+    change = {"resourceType": 4, "resourceName": "", "configs": configs}
+    equal(0, broker.ask("IncrementalAlterConfigs", 1, {"resources": [change]})["responses"][0]["errorCode"], "the error of the change")
+    names = [f"topic-{number}" for number in range(800)]
+    topics = [{"name": name, "numPartitions": 1, "replicationFactor": 1} for name in names]
+    broker.ask("CreateTopics", 7, {"topics": topics, "timeoutMs": 120_000})
+    broker.cluster.await_whole(names[-1])
+    resources = [{"resourceType": 2, "resourceName": name, "configurationKeys": None} for name in names]
+    request = broker.protocol.request("DescribeConfigs", 4, {"resources": resources, "includeSynonyms": True})
+    size = measure(broker.node, broker.node.port, request, broker.baseline_bytes).response_bytes
+    check(size and 70 * MB < size < 90 * MB, f"the size of the response is {size}")
 
 
 def test_automatic_creation_is_limited_per_request(new_cluster):

@@ -15,6 +15,7 @@
 #include "broker/server/error_mapping.h"
 #include "broker/server/loggers.h"
 #include "broker/server/request_context.h"
+#include "broker/server/response_charge.h"
 #include "broker/server/services.h"
 #include "lib/env/yield.h"
 #include "lib/kafka/messages/describe_configs_request.h"
@@ -37,6 +38,9 @@ constexpr size_t kMaxTopicDescriptionBytes = size_t{256} << 20;
 // This limit applies to everything else, such as brokers, groups, errors and repeated topics. Their number
 // does not depend on the size of the cluster, so the client alone would decide the size of the response.
 constexpr size_t kMaxOtherDescriptionBytes = size_t{16} << 20;
+// This limit applies to all results together. It leaves room for the errors of the remaining resources,
+// because the connection is closed if the response exceeds kMaxEncodedResponseBytes.
+constexpr size_t kMaxEncodedResultBytes = kMaxEncodedResponseBytes / 5 * 4;
 
 void Refuse(ErrorCode error, const std::string& message, Result* result) {
   result->error_code = Code(error);
@@ -150,6 +154,22 @@ size_t DescriptionBytes(const std::vector<ConfigEntry>& entries, const DescribeC
   return bytes;
 }
 
+// Estimates the encoded size of a result in any version.
+size_t EncodedBytes(const Result& result) {
+  // These constants cover the numbers and the length prefixes.
+  constexpr size_t kFixedBytes = 14;
+  constexpr size_t kFixedSynonymBytes = 5;
+  const auto length = [](const auto& text) { return text ? text->size() : size_t{0}; };
+  size_t bytes = kFixedBytes + result.resource_name.size() + length(result.error_message);
+  for (const auto& config : result.configs) {
+    bytes += kFixedBytes + config.name.size() + length(config.value) + length(config.documentation);
+    for (const auto& synonym : config.synonyms) {
+      bytes += kFixedSynonymBytes + synonym.name.size() + length(synonym.value);
+    }
+  }
+  return bytes;
+}
+
 DescribeConfigsResponse::DescribeConfigsResourceResult ToAnswer(ConfigEntry entry,
                                                                 const DescribeConfigsRequest& request) {
   DescribeConfigsResponse::DescribeConfigsResourceResult answer;
@@ -187,6 +207,9 @@ env::Task<DescribeConfigsResponse> DescribeConfigsHandler::Handle(RequestContext
   std::set<std::string_view> described_topics;
   size_t topic_bytes = 0;
   size_t other_bytes = 0;
+  size_t encoded_bytes = 0;
+  size_t response_bytes = request.resources.size() * sizeof(Result);
+  ResponseCharge charge(context);
   bool limit_reported = false;
   response.results.reserve(request.resources.size());
   for (const auto& asked : request.resources) {
@@ -197,7 +220,8 @@ env::Task<DescribeConfigsResponse> DescribeConfigsHandler::Handle(RequestContext
     const bool new_topic = asked.resource_type == static_cast<int8_t>(ConfigResourceType::kTopic) &&
                            image->topics.Find(name) != nullptr && described_topics.insert(name).second;
     size_t work = 1 + (asked.configuration_keys ? asked.configuration_keys->size() : 0);
-    if (new_topic ? topic_bytes >= kMaxTopicDescriptionBytes : other_bytes >= kMaxOtherDescriptionBytes) {
+    if (encoded_bytes >= kMaxEncodedResultBytes ||
+        (new_topic ? topic_bytes >= kMaxTopicDescriptionBytes : other_bytes >= kMaxOtherDescriptionBytes)) {
       // Only the first of these results has a message, so that the others are no larger than the request.
       result.error_code = Code(ErrorCode::kInvalidRequest);
       result.error_message.reset();
@@ -210,11 +234,16 @@ env::Task<DescribeConfigsResponse> DescribeConfigsHandler::Handle(RequestContext
       // Entries that the request filters out count too, which also bounds the processor time.
       if (!new_topic) other_bytes += DescriptionBytes(entries, request) + result.error_message->size();
       KeepRequestedEntries(asked, &entries);
-      if (new_topic) topic_bytes += DescriptionBytes(entries, request);
+      const size_t kept_bytes = DescriptionBytes(entries, request);
+      if (new_topic) topic_bytes += kept_bytes;
+      response_bytes += kept_bytes + result.error_message->size();
       result.configs.reserve(entries.size());
       for (ConfigEntry& entry : entries) result.configs.push_back(ToAnswer(std::move(entry), request));
+      encoded_bytes += EncodedBytes(result);
     }
-    if (pace.IsPauseDue(work)) co_await env::Yield();
+    if (!pace.IsPauseDue(work)) continue;
+    if (!charge.GrowTo(response_bytes)) co_return DescribeConfigsResponse();
+    co_await env::Yield();
   }
   co_return response;
 }

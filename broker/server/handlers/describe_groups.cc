@@ -7,6 +7,7 @@
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/request_context.h"
+#include "broker/server/response_charge.h"
 #include "broker/server/services.h"
 #include "lib/kafka/messages/describe_groups_request.h"
 #include "lib/kafka/messages/describe_groups_response.h"
@@ -17,7 +18,10 @@ env::Task<kafka::DescribeGroupsResponse> DescribeGroupsHandler::Handle(
     RequestContext& context, const kafka::DescribeGroupsRequest& request) {
   std::vector<std::string_view> names;
   for (const kafka::Text& name : request.groups) names.push_back(name.view());
-  auto response = co_await context.services.groups.DescribeGroups(std::move(names), context.api_version);
+  ResponseCharge charge(context);
+  const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
+  auto response =
+      co_await context.services.groups.DescribeGroups(std::move(names), context.api_version, may_hold);
   if (request.include_authorized_operations) {
     for (auto& group : response.groups) group.authorized_operations = kAllGroupOperations;
   }

@@ -8,6 +8,7 @@
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/request_context.h"
 #include "broker/server/request_entries.h"
+#include "broker/server/response_charge.h"
 #include "broker/server/services.h"
 #include "broker/storage/producer_state.h"
 #include "lib/env/time_slice.h"
@@ -21,6 +22,8 @@ using ProducersResponse = kafka::DescribeProducersResponse;
 
 // The message for an invalid topic name repeats the name, so only the first partitions of a request get one.
 constexpr size_t kMaxErrorMessages = 1000;
+// Once the producers in a response take this much memory, the remaining partitions get an error.
+constexpr size_t kMaxProducerBytes = size_t{64} << 20;
 
 ProducersResponse::ProducerState ToAnswer(const storage::ProducerDescription& producer) {
   ProducersResponse::ProducerState state;
@@ -48,13 +51,24 @@ env::Task<ProducersResponse::PartitionResponse> AnswerOne(RequestContext& contex
     co_return answer;
   }
   auto look = [&](storage::Log& log, Offset) {
-    for (const auto& producer : log.DescribeProducers())
-      answer.active_producers.push_back(ToAnswer(producer));
+    const auto producers = log.DescribeProducers();
+    answer.active_producers.reserve(producers.size());
+    for (const auto& producer : producers) answer.active_producers.push_back(ToAnswer(producer));
     return OkStatus();
   };
   Status looked = co_await partition->WithLog(look);
   if (!looked.ok()) answer.error_code = Code(PartitionError(looked));
   co_return answer;
+}
+
+ProducersResponse::PartitionResponse RefuseForSize(int32_t index, bool with_message) {
+  ProducersResponse::PartitionResponse refused;
+  refused.partition_index = index;
+  refused.error_code = Code(kafka::ErrorCode::kInvalidRequest);
+  if (with_message) {
+    refused.error_message = "The response is too large. Describe fewer partitions in one request.";
+  }
+  return refused;
 }
 
 }  // namespace
@@ -67,16 +81,26 @@ env::Task<ProducersResponse> DescribeProducersHandler::Handle(
     co_return response;
   PartitionNameMap<bool> described;
   env::TimeSlice slice;
+  ResponseCharge charge(context);
+  size_t producer_bytes = 0;
   for (const auto& topic : request.topics) {
     ProducersResponse::TopicResponse answered;
     answered.name = topic.name;
     for (const int32_t index : topic.partition_indexes) {
+      // AnswerOne() may pause too, because it waits for the partition.
+      if (!charge.GrowTo(producer_bytes)) co_return ProducersResponse();
       if (slice.IsOver()) co_await slice.Pause();
       // A partition can have thousands of producers, so repeating it must not repeat its description.
       if (!described.emplace(PartitionName(topic.name.view(), index), true).second) continue;
       const bool with_message = described.size() <= kMaxErrorMessages;
+      if (producer_bytes >= kMaxProducerBytes) {
+        answered.partitions.push_back(RefuseForSize(index, with_message));
+        continue;
+      }
       answered.partitions.push_back(
           co_await AnswerOne(context, topic.name.view(), PartitionIndex(index), with_message));
+      producer_bytes +=
+          answered.partitions.back().active_producers.capacity() * sizeof(ProducersResponse::ProducerState);
     }
     response.topics.push_back(std::move(answered));
   }

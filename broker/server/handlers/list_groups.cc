@@ -2,6 +2,7 @@
 
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/server/request_context.h"
+#include "broker/server/response_charge.h"
 #include "broker/server/services.h"
 #include "lib/kafka/messages/list_groups_request.h"
 #include "lib/kafka/messages/list_groups_response.h"
@@ -10,7 +11,9 @@ namespace dohle::server {
 
 env::Task<kafka::ListGroupsResponse> ListGroupsHandler::Handle(RequestContext& context,
                                                                const kafka::ListGroupsRequest& request) {
-  co_return co_await context.services.groups.ListGroups(request);
+  ResponseCharge charge(context);
+  const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
+  co_return co_await context.services.groups.ListGroups(request, may_hold);
 }
 
 }  // namespace dohle::server

@@ -17,6 +17,7 @@
 #include "broker/server/metadata_lookup.h"
 #include "broker/server/request_context.h"
 #include "broker/server/request_entries.h"
+#include "broker/server/response_charge.h"
 #include "broker/server/services.h"
 #include "broker/server/suspected_brokers.h"
 #include "lib/base/string_map.h"
@@ -124,6 +125,14 @@ MetadataResponse::MetadataResponseTopic Describe(const RequestContext& context, 
     described.partitions.push_back(Describe(context, image, index, *registration));
   }
   return described;
+}
+
+// Estimates the memory of a topic's description.
+size_t DescriptionBytes(const MetadataResponse::MetadataResponseTopic& topic) {
+  // This covers the heap blocks of a partition's lists of replicas.
+  constexpr size_t kReplicaListBytes = 64;
+  return sizeof(topic) + (topic.name ? topic.name->size() : 0) +
+         topic.partitions.size() * (sizeof(MetadataResponse::MetadataResponsePartition) + kReplicaListBytes);
 }
 
 MetadataResponse::MetadataResponseTopic Refuse(std::string_view name, ErrorCode error) {
@@ -259,16 +268,24 @@ env::Task<MetadataResponse> MetadataHandler::Handle(RequestContext& context, con
   const bool all =
       !request.topics || (context.api_version < kFirstVersionWithNullForAll && request.topics->empty());
   env::Pace pace(kMostPartitionsAtOnce);
+  ResponseCharge charge(context);
+  size_t response_bytes = 0;
   if (all) {
     for (const auto& [id, topic] : image->topics.by_id) {
       response.topics.push_back(Describe(context, *image, topic, operations));
-      if (pace.IsPauseDue(1 + response.topics.back().partitions.size())) co_await env::Yield();
+      response_bytes += DescriptionBytes(response.topics.back());
+      if (!pace.IsPauseDue(1 + response.topics.back().partitions.size())) continue;
+      if (!charge.GrowTo(response_bytes)) co_return MetadataResponse();
+      co_await env::Yield();
     }
     co_return response;
   }
   for (const auto* topic : topics) {
     response.topics.push_back(Answer(context, *image, *topic, operations));
-    if (pace.IsPauseDue(1 + response.topics.back().partitions.size())) co_await env::Yield();
+    response_bytes += DescriptionBytes(response.topics.back());
+    if (!pace.IsPauseDue(1 + response.topics.back().partitions.size())) continue;
+    if (!charge.GrowTo(response_bytes)) co_return MetadataResponse();
+    co_await env::Yield();
   }
   co_return response;
 }

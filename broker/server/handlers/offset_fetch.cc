@@ -2,6 +2,7 @@
 
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/server/request_context.h"
+#include "broker/server/response_charge.h"
 #include "broker/server/services.h"
 #include "lib/kafka/messages/offset_fetch_request.h"
 #include "lib/kafka/messages/offset_fetch_response.h"
@@ -11,7 +12,9 @@ namespace dohle::server {
 env::Task<kafka::OffsetFetchResponse> OffsetFetchHandler::Handle(RequestContext& context,
                                                                  const kafka::OffsetFetchRequest& request) {
   const coordinator::TopicFilter all;
-  co_return co_await context.services.groups.OffsetFetch(request, context.api_version, all, all);
+  ResponseCharge charge(context);
+  const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
+  co_return co_await context.services.groups.OffsetFetch(request, context.api_version, all, all, may_hold);
 }
 
 }  // namespace dohle::server
