@@ -23,7 +23,10 @@ inline constexpr size_t kMaxFeatures = 100;
 inline constexpr size_t kMaxFeatureNameBytes = 255;
 inline constexpr size_t kMaxRackBytes = 1'024;
 
-// Each overload returns the number that is compared with kMaxRequestElements.
+// Estimates the work that a request causes. The controller refuses the request if the result exceeds
+// kMaxRequestElements. The result is the number of array elements at all levels, such as topics, partitions,
+// replicas and settings, with two adjustments. A setting counts once more for every 32 bytes of its value,
+// and ten partitions of a ListPartitionReassignments request count as one element.
 size_t CountElements(const kafka::AlterConfigsRequest& request);
 size_t CountElements(const kafka::AlterPartitionReassignmentsRequest& request);
 size_t CountElements(const kafka::CreatePartitionsRequest& request);

@@ -24,7 +24,10 @@ struct GroupGrowth {
   std::string_view address;  // The client that is charged. Empty if the client is unknown.
   size_t member_bytes = 0;
   size_t offset_bytes = 0;
-  // True if the group's own clients did not ask for this state. It must then leave room for their requests.
+  // True for the start offsets that the broker stores for a group before a topic grows. The group's members
+  // did not ask for them, so they must leave room for the members' own requests: they may fill only half of
+  // the group's limit for offsets, have the lowest BudgetPriority, and cannot use up the reservation's
+  // headroom.
   bool unsolicited = false;
 };
 

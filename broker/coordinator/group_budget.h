@@ -67,12 +67,15 @@ class GroupReservation {
   GroupReservation& operator=(const GroupReservation&) = delete;
   ~GroupReservation() { ShrinkTo(0); }
 
-  // Tries to grow to `needed_bytes` plus headroom, and charges the difference to `address`. Returns false and
-  // changes nothing if the budget refuses.
+  // Call this before the group grows. `needed_bytes` is the group's total size after the change, not the
+  // increase. The function raises the reservation to that size plus a headroom of an eighth and 6 KiB, and
+  // charges the increase to `address`. Returns true if the reservation is already that large. Returns false
+  // and changes nothing if the budget refuses, even if `needed_bytes` alone would fit into the reservation.
   bool TryGrow(GroupBudget& budget, size_t needed_bytes, std::string_view address, BudgetPriority priority);
 
-  // Adapts the reservation to the memory that the group uses now. This never fails. A reservation that is too
-  // small grows regardless of the limits, and one that is much too large shrinks.
+  // Call this after the group has changed. `used_bytes` is its actual total size. The function never fails.
+  // A smaller reservation grows regardless of the limits, at the expense of the address that was charged
+  // last. A reservation that exceeds `used_bytes` by more than a quarter plus 64 KiB releases the excess.
   void Settle(GroupBudget& budget, size_t used_bytes);
 
   size_t bytes() const { return bytes_; }

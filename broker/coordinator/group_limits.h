@@ -9,6 +9,10 @@ namespace dohle::coordinator {
 // A request whose arrays have more elements than this in total is refused with INVALID_REQUEST. If the
 // response has no top-level error code, it reports the error for the first element and omits the other
 // elements.
+//
+// The server's limit on decoded arrays (kMaxDecodedRequestBytes) is checked earlier and closes the
+// connection. It allows at most 524,288 strings or structs, and fewer if they are large, so it often applies
+// first.
 inline constexpr size_t kMaxGroupRequestElements = 500'000;
 
 // Once a response to DescribeGroups or OffsetFetch needs this much memory, its remaining groups get the error

@@ -16,7 +16,9 @@ namespace dohle::coordinator {
 // outlive the parser and its result.
 class SubscriptionParser {
  public:
-  // The parser reads at most this many names. A list that equals the previous member's list does not count.
+  // One parser reads at most this many names in total, over all calls and therefore over all members.
+  // Repeated and filtered names count too. Only a subscription whose list equals that of the previous one is
+  // not counted.
   static constexpr size_t kMaxNames = 250'000;
 
   using Filter = std::function<bool(std::string_view topic)>;

@@ -45,9 +45,9 @@ struct OpenConnection {
 
 // Chooses up to `count` of the least recently used connections of the address with the most connections.
 //
-// Silent connections are chosen first if there are many of them. A few silent ones are not preferred, because
-// they are probably new. Connections of nodes are spared unless they are the majority, because a client can
-// claim to be a node.
+// If at least a quarter of those connections are silent, only silent ones are chosen. Fewer silent ones are
+// not preferred, because they are probably new. Connections of nodes are spared unless they are the majority,
+// because a client can claim to be a node.
 std::vector<size_t> ChooseConnectionVictims(std::span<const OpenConnection> connections, size_t count);
 
 }  // namespace dohle::server

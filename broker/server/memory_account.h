@@ -45,13 +45,16 @@ class MemoryAccount {
   void Charge(size_t bytes);
   void Release(size_t bytes);
 
-  // Charges optional memory, such as the buffer for a request that has only been announced. Returns false and
-  // charges nothing unless memory is plentiful.
+  // Tries to charge the whole buffer of a request at once, possibly before its bytes have arrived. The
+  // function never waits. It succeeds if the bytes fit into the allowance or into the current charge, or
+  // if the budget stays within 3/8 of its limit and the address within its share of that. Otherwise it
+  // charges nothing and returns false, and the caller grows the buffer in steps with ChargeForRequest().
   bool TryChargeAhead(size_t bytes);
 
-  // Charges `bytes` for the buffer of a request of `request_bytes`, and waits if memory is short.
-  // `missing_bytes` is the part of the request that has no buffer yet. Returns false and charges nothing if
-  // EndRequest() is called during the wait.
+  // Charges `bytes` by which the buffer of a request is about to grow, and waits if memory is short.
+  // `request_bytes` is the size of the whole request. `missing_bytes` is that size minus the current size of
+  // the buffer, so it includes `bytes`. Returns false and charges nothing if EndRequest() is called during
+  // the wait.
   env::Task<bool> ChargeForRequest(size_t bytes, size_t request_bytes, size_t missing_bytes);
 
   // Reports that the request that was being received is complete or abandoned.
@@ -72,7 +75,9 @@ class MemoryAccount {
   bool waits_for_memory() const { return waits_for_memory_; }
   // Returns whether the budget is above its limit.
   bool memory_is_short() const { return budget_->used_bytes() > budget_->limit_bytes(); }
-  // Returns whether the budget is exhausted and this connection holds more than its allowance.
+  // Returns whether the connection must be closed instead of keeping a response or a decoded request while it
+  // waits. This is the case if MemoryBudget::exhausted() is true and the connection holds more than
+  // kMemoryAllowanceBytes. A response that can be sent at once is still allowed.
   bool must_not_keep_memory() const { return charged_bytes_ > 0 && budget_->exhausted(); }
 
  private:

@@ -16,7 +16,8 @@
 
 namespace dohle::server {
 
-// A broker that has more than half this many replicas allows twice the number of its replicas instead.
+// One request may name this many partitions, topics or keys. On a broker with more than 100,000 replicas, the
+// limit is twice the number of replicas, so that a request can always name all of them.
 inline constexpr size_t kMaxRequestEntries = 200'000;
 
 // Returns the number of entries in `topics`. `name` and `partitions` are pointers to members of a topic.
@@ -33,8 +34,11 @@ size_t CountPartitionEntries(const Topics& topics, Name name, Partitions partiti
   return entries;
 }
 
-// Returns whether a request with this many entries may be served. If not, the connection is closed without a
-// response, as it is for a malformed request, and the handler should return an empty response at once.
+// Checks `entries` against the limit. For more than 1,000 entries, the function also charges their estimated
+// memory to the connection until the handler returns, so call it only once for each request.
+//
+// Returns false if there are too many entries or if memory is exhausted. The connection is then closed
+// without a response, and the handler must return an empty response at once.
 bool AdmitEntries(RequestContext& context, size_t entries);
 
 // Identifies a partition in a request. The name borrows from the request.

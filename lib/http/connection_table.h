@@ -26,7 +26,10 @@ class ConnectionTable {
   struct Ticket {
     // This is set when the page is ready or the connection has been evicted.
     std::shared_ptr<env::OneShot<bool>> ready;
-    // If this is true, the caller must start a task that calls BeginRendering() and Deliver() in a loop.
+    // Each route has at most one task that renders its pages. This is true if the route has none, and the
+    // caller must then start it. While BeginRendering() returns true, the task renders a page and passes it
+    // to Deliver(). If this is false, the running task serves the request, and the caller only waits for
+    // `ready`.
     bool must_render = false;
   };
 
