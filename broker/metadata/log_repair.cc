@@ -73,8 +73,14 @@ Status LogRepair::CheckAndPrepare() {
   DOHLE_RETURN_IF_ERROR(SetFilesAside());
   checkpoint_ = {};
   in_progress_ = true;
-  log::Warning(kModule,
-               "This node does not take part in elections until it has fetched the metadata log again.");
+  log::Warning(
+      kModule,
+      "This node does not take part in elections until it has fetched the metadata log again. If a "
+      "majority of the controllers is in this state, no leader can be elected. In that case, stop this "
+      "node and the most up-to-date intact controller, replace the files in {} with that controller's "
+      "files, but keep this node's quorum-state file, and delete {}. Metadata changes that the intact "
+      "controller had not received are then lost.",
+      directory_, PathOf(kRepairFile));
   return OkStatus();
 }
 

@@ -25,8 +25,12 @@ class LogRepair {
   // Holds the content of the file `committed-offset`.
   struct Checkpoint {
     Offset committed_offset{0};  // All records below this offset are committed and synced.
-    int64_t voters = 0;          // The value is 0 if the voters are unknown.
-    int64_t other_voters = 0;    // This count excludes the local node.
+    // The size of the voter set when the checkpoint was written, or 0 if the voters were unknown. It is
+    // stored here because a damaged log may no longer reveal the voters.
+    int64_t voters = 0;
+    // The number of those voters that are not this node. It equals `voters` if this node was an observer. A
+    // repair starts only if these nodes form a majority, because they must elect a leader without this node.
+    int64_t other_voters = 0;
   };
 
   // `options` must outlive this object.
@@ -42,7 +46,9 @@ class LogRepair {
   // Ends the repair. The node must have synced all records that the current leader reported as committed.
   Status Finish();
 
-  // Stores `checkpoint`, unless this node is only a broker or the offset has not advanced.
+  // Replaces the file `committed-offset` durably with `checkpoint`, which the next start verifies the log
+  // against. It does nothing and returns OK if this node is not a controller, if a repair is in progress, or
+  // if the offset is not above the stored one. After an error of the file system, the old file remains valid.
   Status Record(const Checkpoint& checkpoint);
 
  private:

@@ -18,9 +18,13 @@ struct FollowerLogState {
   bool gaps_expected = false;   // True if the topic is or was compacted.
 };
 
-// Returns the part of `batches` that should be appended. It leaves out leading batches that the log already
-// contains. Returns kDataLoss if the first new batch is implausible. The log itself checks the CRCs. The
-// function is pure.
+// Returns the contiguous part of `batches` that should be appended. It leaves out leading batches that the
+// log already contains, and it ends before a later batch that looks irregular. The result may therefore be
+// empty or may omit new batches. Neither is an error: the caller appends the result and fetches again from
+// its log end.
+//
+// Returns kDataLoss if the first new batch is implausible. The log itself checks the CRCs. The function is
+// pure, and the result points into `batches`.
 StatusOr<std::span<const char>> SelectBatchesToAppend(std::span<const char> batches,
                                                       const FollowerLogState& log);
 

@@ -39,7 +39,12 @@ env::Task<Status> RunSteps(SegmentVerifier& verifier, env::BlockingPool& pool, V
 
 env::Task<Status> VerifyLog(Partition& partition, env::BlockingPool& pool, VerificationOptions options) {
   std::optional<Offset> end;
+  const uint64_t initial_max_bytes = options.max_bytes;
   while (options.max_bytes > 0 && (!end || options.from < *end)) {
+    if (options.resume_at != nullptr && initial_max_bytes - options.max_bytes >= options.slice_bytes) {
+      *options.resume_at = options.from;
+      break;
+    }
     std::unique_ptr<SegmentVerifier> verifier;
     auto start = [&](const ReplicaAccess& replica) -> Status {
       end = std::min(end.value_or(Offset(INT64_MAX)), replica.log.log_end_offset());

@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 
 #include "broker/replica/io_throttle.h"
 #include "broker/replica/partition.h"
@@ -21,6 +22,11 @@ struct VerificationOptions {
   bool check_indexes = false;      // Also verifies and rebuilds the indexes of closed segments.
   IoThrottle* throttle = nullptr;  // May be null. A stopped throttle ends the verification.
   std::atomic<uint64_t>* verified_bytes = nullptr;  // May be null. It is increased after every step.
+  // If `resume_at` is not null, the verification pauses at the first segment boundary after `slice_bytes`,
+  // and stores the offset at which the next call should continue. It stores nothing if it has reached the
+  // end. Segments are not divided, because indexes can only be checked against a whole segment.
+  uint64_t slice_bytes = UINT64_MAX;
+  std::optional<Offset>* resume_at = nullptr;
 };
 
 // Verifies a part of the log. Damage is not an error. Returns kFailedPrecondition if the replica was removed,

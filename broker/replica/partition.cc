@@ -178,9 +178,10 @@ bool Partition::ReadInto(const FetchOptions& options, bool may_block, FetchedPar
     fetched->followed = result->followed && fetched->records.length > 0;
     fetched->aborted = std::move(result->aborted);
   } else if (absl::IsOutOfRange(result.status())) {
-    // Who doesn't lead may lack what is committed: a client that took it for the leader would begin anew for
-    // nothing.
-    fetched->problem = leads() && !deposed() ? FetchProblem::kOffsetOutOfRange : FetchProblem::kNotLeader;
+    // A follower may lack committed records, and a consumer would reset its position needlessly. A replica
+    // that asks for a repair must learn that the records are not here.
+    const bool is_final = (leads() && !deposed()) || options.inspects;
+    fetched->problem = is_final ? FetchProblem::kOffsetOutOfRange : FetchProblem::kNotLeader;
   } else if (!may_block && absl::IsUnavailable(result.status())) {
     return false;
   } else if (absl::IsAborted(result.status())) {
@@ -277,7 +278,11 @@ env::Task<Status> Partition::Inspect(absl::FunctionRef<Status(const ReplicaAcces
   auto run = [this, inspect] {
     return inspect({*log_, damage_, leadership_, high_watermark_, GapsExpected()});
   };
+  const uint32_t old_repair_count = damage_.repair_count();
   Status inspected = co_await env::RunBlocking<Status>(pool_, run);
+  // A move may have copied the damage before it was found, so the copy starts again after a repair.
+  if (future_ != nullptr && damage_.repair_count() != old_repair_count)
+    future_->log->NoteTruncation(Offset(0));
   if (env::IsDeviceFailure(inspected)) NoteFailure("verification or repair", inspected);
   PublishDamage();
   co_return inspected;

@@ -60,6 +60,8 @@ env::Task<MoveStep> Partition::CopyToFuture(int64_t now_ms) {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (gone() || future_ == nullptr) co_return step;
     step.to = future_->log->directory_id();
+    // The copy would skip missing records without an error, so the move waits for the repair.
+    if (damage_.HasRepairableDamage()) co_return step;
     log = future_->log.get();
     StatusOr<FutureLog::Piece> next = log->Next(*log_, /*may_block=*/false);
     if (absl::IsUnavailable(next.status())) {
@@ -113,7 +115,7 @@ env::Task<std::unique_ptr<storage::Log>> Partition::ReplaceLog(Uuid unique, int6
     std::shared_ptr<env::OneShot<bool>> flushed;
     {
       env::LaneGuard in_lane = co_await lane_.Enter();
-      if (gone() || future_ == nullptr) co_return nullptr;
+      if (gone() || future_ == nullptr || damage_.HasRepairableDamage()) co_return nullptr;
       if (flushing_) {
         // What comes of it must be told to the log that it was planned for.
         flushed = std::make_shared<env::OneShot<bool>>();

@@ -142,28 +142,47 @@ env::Task<Status> Partition::Flush(int64_t now_ms) {
 }
 
 env::Task<StatusOr<std::vector<std::string>>> Partition::Maintain(int64_t now_ms) {
-  env::LaneGuard in_lane = co_await lane_.Enter();
-  if (gone()) co_return Gone();
-  // Times are read out of indexes and batches that nobody may have used for days.
-  auto maintain = [this, now_ms]() -> Status {
-    Status rolled = log_->MaybeRoll(now_ms);
-    if (env::IsDeviceFailure(rolled)) return rolled;
-    // On a full disk no segment can be begun before old ones are gone.
-    Status retained = log_->ApplyRetention(now_ms, high_watermark_).status();
-    return retained.ok() ? rolled : retained;
-  };
-  const Offset began_at = log_->log_start_offset();
-  Status maintained = co_await env::RunBlocking<Status>(pool_, maintain);
-  if (log_->log_start_offset() != began_at) NoteChange();
-  damage_.Trim(log_->log_start_offset(), log_->log_end_offset());
-  SuspectAfter(maintained);
-  PublishDamage();
-  unflushed_bytes_.store(log_->unflushed_bytes(), std::memory_order_relaxed);
-  if (env::IsDeviceFailure(maintained)) {
-    NoteFailure("retention", maintained);
-    co_return maintained;
+  Status maintained;
+  std::vector<std::string> deleted;
+  std::optional<storage::FlushPlan> plan;
+  {
+    env::LaneGuard in_lane = co_await lane_.Enter();
+    if (gone()) co_return Gone();
+    // This runs on an I/O thread, because it reads timestamps from files that may not be cached.
+    auto maintain = [this, now_ms]() -> Status {
+      Status rolled = log_->MaybeRoll(now_ms);
+      if (env::IsDeviceFailure(rolled)) return rolled;
+      // On a full disk, a roll fails until retention has deleted old segments.
+      Status retained = log_->ApplyRetention(now_ms, high_watermark_).status();
+      return retained.ok() ? rolled : retained;
+    };
+    const Offset old_start = log_->log_start_offset();
+    const size_t old_segments = log_->segment_count();
+    maintained = co_await env::RunBlocking<Status>(pool_, maintain);
+    if (log_->log_start_offset() != old_start) NoteChange();
+    damage_.Trim(log_->log_start_offset(), log_->log_end_offset());
+    SuspectAfter(maintained);
+    PublishDamage();
+    unflushed_bytes_.store(log_->unflushed_bytes(), std::memory_order_relaxed);
+    if (env::IsDeviceFailure(maintained)) {
+      NoteFailure("retention", maintained);
+      co_return maintained;
+    }
+    deleted = log_->TakeDeletedFiles();
+    // Thousands of partitions can roll in one pass, and each keeps its written files open until a sync.
+    const bool changed = log_->segment_count() != old_segments || log_->log_start_offset() != old_start;
+    if (changed && !flushing_ && log_->has_unsynced_files()) {
+      StatusOr<storage::FlushPlan> planned = log_->PlanFlush();
+      if (planned.ok()) plan = *std::move(planned);
+      if (!plan) NoteFailure("flush", planned.status());
+      flushing_ = plan.has_value();
+    }
   }
-  std::vector<std::string> deleted = log_->TakeDeletedFiles();
+  if (plan) {
+    auto execute = [&plan] { return plan->Execute(); };
+    Status synced = co_await env::RunBlocking<Status>(pool_, execute);
+    co_await EndFlush(*std::move(plan), std::move(synced), now_ms);
+  }
   if (maintained.ok()) co_return deleted;
   if (deleted.empty()) co_return maintained;
   log::Warning("replica", "retention of {} is not complete: {}", ToString(name_), Message(maintained));

@@ -49,8 +49,10 @@ StatusOr<std::string> BatchesOf(NodeId peer, const kafka::FetchResponse& respons
   const auto error = static_cast<ErrorCode>(data.error_code);
   if (error == ErrorCode::kCorruptMessage)
     return MakeStatus(StatusCode::kDataLoss, "the copy on broker {} is corrupt as well", peer.value());
-  if (error != ErrorCode::kNone) return Unavailable(peer, kafka::Name(error));
-  if (!data.records || data.records->empty()) return Unavailable(peer, "they are not committed there");
+  if (error != ErrorCode::kNone && error != ErrorCode::kOffsetOutOfRange)
+    return Unavailable(peer, kafka::Name(error));
+  if (!data.records || data.records->empty())
+    return MakeStatus(StatusCode::kNotFound, "broker {} has no committed copy of the records", peer.value());
   return std::string(data.records->contiguous());
 }
 

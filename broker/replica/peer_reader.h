@@ -24,8 +24,8 @@ class PeerReader {
   virtual ~PeerReader() = default;
 
   // Returns the batches of `peer`, starting with the one that contains `offset` or follows it. The last batch
-  // may be cut off. Returns kDataLoss if the peer knows that its copy is corrupt, and kUnavailable if the
-  // peer cannot provide the offset at the moment.
+  // may be cut off. Returns kDataLoss if the peer knows that its copy is corrupt, kNotFound if the peer has
+  // responded that it has no committed batch there, and kUnavailable if it is unknown what the peer has.
   virtual env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset) = 0;
 };
 

@@ -9,6 +9,7 @@
 #include "broker/replica/log_verification.h"
 #include "broker/storage/segment_repair.h"
 #include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/record_batch.h"
 
@@ -31,11 +32,19 @@ std::vector<NodeId> PeersOf(const Leadership& leadership, NodeId self) {
   return peers;
 }
 
-// Returns the base offset of the first batch if that batch is complete and has a valid CRC.
-std::optional<Offset> FirstIntactOffset(std::string_view batches) {
+// Returns the first batch if it is complete and has a valid CRC.
+std::optional<kafka::RecordBatchView> FirstIntactBatch(std::string_view batches) {
   const auto batch = kafka::BatchCursor(batches).Next();
   if (!batch || !batch->CrcMatches()) return std::nullopt;
-  return batch->base_offset();
+  return *batch;
+}
+
+// Returns true if a peer has responded to a request for `offset` with a later batch. The range of a corrupt
+// batch includes the gap before it, so a batch that ends with this range is the wanted one.
+bool SkipsOffset(const kafka::RecordBatchView& batch, Offset offset, const Damage& damage) {
+  const bool is_damaged_batch = damage.kind == Damage::Kind::kUnreadable && offset == damage.first_offset &&
+                                batch.next_offset() == damage.end_offset;
+  return batch.base_offset() > offset && !is_damaged_batch;
 }
 
 }  // namespace
@@ -51,11 +60,12 @@ struct ReplicaRepairer::Attempt {
 };
 
 ReplicaRepairer::ReplicaRepairer(NodeId node_id, env::Env& env, const PartitionRegistry& partitions,
-                                 PeerReaderFactory make_reader)
+                                 PeerReaderFactory make_reader, uint64_t slice_bytes)
     : node_id_(node_id),
       env_(env),
       partitions_(partitions),
       make_reader_(std::move(make_reader)),
+      slice_bytes_(slice_bytes),
       throttle_(env.clock, nullptr) {}
 
 int64_t ReplicaRepairer::NowMs() const { return env_.clock.Now().nanoseconds() / 1'000'000; }
@@ -67,6 +77,9 @@ size_t ReplicaRepairer::CountDamagedReplicas() const {
 env::Task<void> ReplicaRepairer::RepairAll() {
   const auto has_work = [](const Partition& partition) { return partition.needs_repair(); };
   const std::vector<std::shared_ptr<Partition>> partitions = partitions_.Some(has_work);
+  std::erase_if(resume_offsets_, [&](const auto& entry) {
+    return std::ranges::none_of(partitions, [&](const auto& other) { return other.get() == entry.first; });
+  });
   for (const auto& partition : partitions) {
     if (throttle_.stopped()) co_return;
     co_await CheckSuspicion(*partition);
@@ -83,14 +96,25 @@ env::Task<void> ReplicaRepairer::CheckSuspicion(Partition& partition) {
   };
   (void)co_await partition.Inspect(take);
   if (!suspicion) co_return;
-  const VerificationOptions options{.from = suspicion->from,
-                                    .max_bytes = suspicion->max_bytes,
-                                    .check_indexes = suspicion->max_bytes == UINT64_MAX,
-                                    .throttle = &throttle_};
+  VerificationOptions options{
+      .from = suspicion->from, .max_bytes = suspicion->max_bytes, .throttle = &throttle_};
+  std::optional<Offset> resume_at;
+  if (suspicion->from == Offset(0) && suspicion->max_bytes == UINT64_MAX) {
+    if (const auto entry = resume_offsets_.extract(&partition)) options.from = entry.mapped();
+    options.check_indexes = true;
+    options.slice_bytes = slice_bytes_;
+    options.resume_at = &resume_at;
+  }
   const Status verified = co_await VerifyLog(partition, env_.blocking_pool, options);
   if (!verified.ok())
     log::Debug("replica", "{} was not verified: {}", ToString(partition.name()), Message(verified));
+  if (resume_at) resume_offsets_[&partition] = *resume_at;
   auto finish = [&](const ReplicaAccess& replica) {
+    if (resume_at) {
+      replica.damage.Suspect(*suspicion);
+      // Only the last slice can show that a failed read has no explanation.
+      suspicion->read_failed = false;
+    }
     replica.damage.FinishCheck(*suspicion, started_ms, NowMs());
     return OkStatus();
   };
@@ -106,9 +130,14 @@ void ReplicaRepairer::ReportDamage(const Partition& partition, const ReplicaAcce
   }
   const std::optional<std::vector<Damage>> checkpoint = replica.damage.TakeCheckpoint();
   if (!checkpoint) return;
-  if (const Status saved = replica.log.SaveDamage(*checkpoint); !saved.ok())
-    log::Warning("replica", "The damage checkpoint of {} was not updated: {}", ToString(partition.name()),
-                 Message(saved));
+  const Status saved = replica.log.SaveDamage(*checkpoint);
+  if (saved.ok()) return;
+  log::LimitedWarning("replica", "The update of the damage checkpoint of {} will be retried: {}",
+                      ToString(partition.name()), Message(saved));
+  // The tracker treats a checkpoint of unknown content as outdated, as it does after a restart.
+  storage::LoadFindings findings;
+  findings.has_damage_checkpoint = true;
+  replica.damage.Load(findings);
 }
 
 env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
@@ -133,7 +162,9 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
     ReportDamage(partition, replica);
     return installed;
   };
-  (void)co_await partition.Inspect(record);
+  const Status recorded = co_await partition.Inspect(record);
+  // A repair cancels the verifications that failed reads have requested.
+  if (recorded.ok()) resume_offsets_.erase(&partition);
   auto remove_leftovers = [&attempt] {
     attempt.repair.reset();
     return true;
@@ -206,28 +237,34 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
 }
 
 // Asks one peer after the other until the repair accepts a response. Returns kUnavailable if a later attempt
-// may succeed, and kDataLoss if every peer has responded with unusable batches.
+// may succeed, and kDataLoss if every peer has responded and none has a usable batch.
 env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offset) {
   const TopicIdPartition key{attempt.partition.topic_id(), attempt.partition.name().partition};
   Status failure =
       MakeStatus(StatusCode::kDataLoss, "no other replica has an intact copy of offset {}", offset.value());
   std::map<Offset, std::string> gaps;  // Responses that start after `offset`, by their first offset.
   bool in_sync_peer_responded = false;
-  bool in_sync_peer_failed = false;
+  bool peer_may_have_records = false;
+  // A leader knows that the offset is committed, and its followers have no other source for the batch.
+  const bool absence_is_final = attempt.leadership.leader == node_id_ && offset < attempt.high_watermark;
   const std::vector<NodeId> peers = PeersOf(attempt.leadership, node_id_);
   for (const NodeId peer : peers) {
     if (throttle_.stopped()) co_return MakeStatus(StatusCode::kCancelled, "the broker is stopping");
     const bool in_sync = Contains(attempt.leadership.in_sync_replicas, peer);
     StatusOr<std::string> batches = co_await attempt.reader->Read(peer, key, offset);
-    if (absl::IsUnavailable(batches.status())) {
-      failure = batches.status();
-      in_sync_peer_failed = in_sync_peer_failed || in_sync;
-    }
-    const std::optional<Offset> first = batches.ok() ? FirstIntactOffset(*batches) : std::nullopt;
+    const bool unavailable = absl::IsUnavailable(batches.status());
+    const bool absent = absl::IsNotFound(batches.status());
+    if (unavailable || (absent && !absence_is_final))
+      failure = MakeStatus(StatusCode::kUnavailable, "{}", Message(batches.status()));
+    // The high watermark of an in-sync peer may merely lag behind.
+    peer_may_have_records = peer_may_have_records || unavailable || (absent && in_sync);
+    if (!batches.ok()) continue;
+    const std::optional<kafka::RecordBatchView> first = FirstIntactBatch(*batches);
     if (!first) continue;
-    if (*first > offset) {
+    if (SkipsOffset(*first, offset, *attempt.damage)) {
       in_sync_peer_responded = in_sync_peer_responded || in_sync;
-      gaps.emplace(*first, *std::move(batches));
+      const Offset first_offset = first->base_offset();
+      gaps.emplace(first_offset, *std::move(batches));
       continue;
     }
     const StatusOr<bool> accepted = co_await Offer(attempt, *batches);
@@ -237,7 +274,8 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
     }
   }
   // A peer may lack the records because it is damaged itself, so a gap is believed only as a last resort.
-  if (gaps.empty() || !in_sync_peer_responded || in_sync_peer_failed) co_return failure;
+  // Even a replica outside the ISR may hold the only copy.
+  if (gaps.empty() || !in_sync_peer_responded || peer_may_have_records) co_return failure;
   const StatusOr<bool> accepted = co_await Offer(attempt, gaps.begin()->second);
   if (!accepted.ok() || *accepted) co_return accepted.status();
   co_return failure;

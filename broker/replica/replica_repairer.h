@@ -7,13 +7,16 @@
 // 3. If this broker leads and an in-sync replica has the batch, it hands over the leadership.
 // 4. It replaces the segment with a repaired copy (storage::SegmentRepair).
 //
-// A repair never truncates the log, and it replaces only committed batches with the same committed batches.
-// It is therefore safe for a replica in any role, and for replicas that are damaged in different places.
+// A repair never truncates the log, and it keeps every intact local batch. Other replicas return only batches
+// below their high watermark. Such a batch is committed, so every replica that has its offsets has the same
+// records there, except for those that compaction has removed. A repair is therefore safe for a replica in
+// any role, and for replicas that are damaged in different places.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -31,12 +34,15 @@ class ReplicaRepairer {
  public:
   using PeerReaderFactory = std::function<std::unique_ptr<PeerReader>()>;
 
-  // `env` and `partitions` must outlive the repairer.
-  ReplicaRepairer(NodeId node_id, env::Env& env, const PartitionRegistry& partitions,
-                  PeerReaderFactory make_reader);
+  static constexpr uint64_t kDefaultSliceBytes = 64 << 20;
 
-  // Performs at most one verification and one repair for each partition that needs them. Failures are logged
-  // and recorded in the partition's DamageTracker, which decides when to try again.
+  // `env` and `partitions` must outlive the repairer. The verification of a whole log gives way to other work
+  // at the first segment boundary after `slice_bytes`.
+  ReplicaRepairer(NodeId node_id, env::Env& env, const PartitionRegistry& partitions,
+                  PeerReaderFactory make_reader, uint64_t slice_bytes = kDefaultSliceBytes);
+
+  // Performs at most one slice of a verification and one repair for each partition that needs them. Failures
+  // are logged and recorded in the partition's DamageTracker, which decides when to try again.
   env::Task<void> RepairAll();
 
   // Makes the current call of RepairAll() and all later ones return soon.
@@ -65,6 +71,9 @@ class ReplicaRepairer {
   env::Env& env_;
   const PartitionRegistry& partitions_;
   const PeerReaderFactory make_reader_;
+  const uint64_t slice_bytes_;
+  // Holds the offsets at which unfinished verifications of whole logs continue. The keys are only compared.
+  std::map<const Partition*, Offset> resume_offsets_;
   IoThrottle throttle_;  // It has no limit and only carries the stop signal.
   std::atomic<uint64_t> damage_found_{0};
   std::atomic<uint64_t> repairs_{0};

@@ -13,11 +13,14 @@ namespace {
 constexpr const char* kSegment = "/data-1/t-0/00000000000000000000.log";
 constexpr const char* kDamageCheckpoint = "/data-1/t-0/dohle-damage-checkpoint";
 
-// Returns the same batches for every peer, or kUnavailable if there are none.
+// Returns the same batches for every peer, or kUnavailable if there are none. A peer that has an entry in
+// `errors` returns that error instead.
 class FakePeerReader : public PeerReader {
  public:
-  explicit FakePeerReader(const std::string& batches) : batches_(batches) {}
-  env::Task<StatusOr<std::string>> Read(NodeId, TopicIdPartition, Offset offset) override {
+  FakePeerReader(const std::string& batches, const std::map<int32_t, StatusCode>& errors)
+      : batches_(batches), errors_(errors) {}
+  env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition, Offset offset) override {
+    if (errors_.contains(peer.value())) co_return MakeStatus(errors_.at(peer.value()), "the peer has failed");
     std::string_view rest = batches_;
     kafka::BatchCursor cursor(rest);
     while (const auto batch = cursor.Next()) {
@@ -29,6 +32,7 @@ class FakePeerReader : public PeerReader {
 
  private:
   const std::string& batches_;
+  const std::map<int32_t, StatusCode>& errors_;
 };
 
 class ReplicaRepairerTest : public LeadTest {
@@ -43,7 +47,8 @@ class ReplicaRepairerTest : public LeadTest {
       if (id != 1) Fetch(*partition_, id, 6);
     }
     original_ = peer_batches_ = SegmentBytes();
-    ASSERT_TRUE(node_.disk().Corrupt(kSegment, original_.size() / 3 + 70));
+    // If the test has chosen tiny segments, the second batch is not in this file and stays intact.
+    node_.disk().Corrupt(kSegment, storage::testing::SimpleBatch(2, 1000).size() + 70);
   }
   std::string SegmentBytes() { return node_.env().file_system.ReadWhole(kSegment).value(); }
   FetchedPartition Consume(int64_t offset) {
@@ -56,6 +61,12 @@ class ReplicaRepairerTest : public LeadTest {
     co_await std::move(task);
     co_return true;
   }
+  void RepairRepeatedly() {
+    for (int i = 0; i < 2 * DamageTracker::kMaxFailures; ++i) {
+      Repair();
+      world_.RunFor(absl::Seconds(10));
+    }
+  }
   void Scrub() { Run(Complete(scrubber_.ScrubAll())); }
   void Repair() { Run(Complete(repairer_.RepairAll())); }
 
@@ -63,9 +74,11 @@ class ReplicaRepairerTest : public LeadTest {
   std::shared_ptr<Partition> partition_;
   std::string original_;
   std::string peer_batches_;
+  std::map<int32_t, StatusCode> peer_errors_;
   LogScrubber scrubber_{node_.env(), partitions_, [] { return 1e6; }};
   ReplicaRepairer repairer_{NodeId(1), node_.env(), partitions_,
-                            [this] { return std::make_unique<FakePeerReader>(peer_batches_); }};
+                            [this] { return std::make_unique<FakePeerReader>(peer_batches_, peer_errors_); },
+                            /*slice_bytes=*/1};
 };
 
 TEST_F(ReplicaRepairerTest, ADamagedLeaderHandsOverAndIsRepaired) {
@@ -102,6 +115,117 @@ TEST_F(ReplicaRepairerTest, TheLastInSyncReplicaKeepsEverythingUntilAPeerReturns
   EXPECT_TRUE(updates_.proposals.empty());
   EXPECT_EQ(SegmentBytes().substr(0, original_.size()), original_);
   EXPECT_TRUE(Run(VerifyBeforeLoading(*partition_, node_.env().blocking_pool, Offset(0), 1 << 20)).ok());
+}
+
+TEST_F(ReplicaRepairerTest, AGapIsNotBelievedWhileAReplicaOutsideTheIsrIsDown) {
+  config_.cleanup_compact = true;
+  Prepare({1, 2});
+  peer_batches_.erase(original_.size() / 3, original_.size() / 3);
+  peer_errors_[3] = StatusCode::kUnavailable;
+  const std::string damaged = SegmentBytes();
+  Scrub();
+  RepairRepeatedly();
+  EXPECT_EQ(SegmentBytes(), damaged);
+  EXPECT_GT(Consume(4).records.length, 0u);
+
+  peer_errors_.clear();
+  Repair();
+  EXPECT_EQ(SegmentBytes(), peer_batches_);
+}
+
+TEST_F(ReplicaRepairerTest, ACompactedLogIsReadAndRepairedWhileAReplicaIsDown) {
+  config_.cleanup_compact = true;
+  const storage::LogOpenOptions options = OptionsOf(1);
+  ASSERT_TRUE(options.file_system->CreateDirectories(options.directory).ok());
+  for (const int64_t offset : {0, 10, 20}) {
+    std::string batch = storage::testing::SimpleBatch(2, 1000);
+    kafka::SetBaseOffset(batch.data(), Offset(offset));
+    kafka::SetPartitionLeaderEpoch(batch.data(), LeaderEpoch(0));
+    peer_batches_ += batch;
+  }
+  ASSERT_TRUE(options.file_system->WriteWhole(kSegment, peer_batches_).ok());
+  partition_ = Open(1, Offset(22));
+  partitions_.Add({partition_});
+  Lead(*partition_, {1});
+  peer_errors_[3] = StatusCode::kUnavailable;
+  Scrub();
+  EXPECT_GT(Consume(2).records.length, 0u);
+  EXPECT_FALSE(partition_->damaged());
+
+  ASSERT_TRUE(node_.disk().Corrupt(kSegment, peer_batches_.size() / 3 + 70));
+  Scrub();
+  Repair();
+  EXPECT_EQ(SegmentBytes(), peer_batches_);
+}
+
+TEST_F(ReplicaRepairerTest, ALeaderGivesUpIfNoOtherReplicaEverHadTheBatch) {
+  Prepare({1});
+  peer_errors_ = {{2, StatusCode::kNotFound}, {3, StatusCode::kUnavailable}};
+  Scrub();
+  RepairRepeatedly();
+  EXPECT_TRUE(partition_->needs_repair());
+  peer_errors_[3] = StatusCode::kNotFound;
+  RepairRepeatedly();
+  EXPECT_FALSE(partition_->needs_repair());
+  EXPECT_TRUE(partition_->damaged());
+}
+
+TEST_F(ReplicaRepairerTest, AFailedWriteOfTheDamageCheckpointIsRetried) {
+  Prepare({1});
+  peer_batches_.clear();
+  Scrub();
+  node_.disk().AddFault({.pattern = "*dohle-damage-checkpoint*"});
+  Repair();
+  node_.disk().ClearFaults();
+  ASSERT_FALSE(node_.env().file_system.Exists(kDamageCheckpoint));
+  Repair();
+  EXPECT_TRUE(node_.env().file_system.Exists(kDamageCheckpoint));
+}
+
+TEST_F(ReplicaRepairerTest, AWholeLogIsVerifiedInSlices) {
+  config_.segment_bytes = static_cast<int32_t>(storage::testing::SimpleBatch(2, 1000).size());
+  Prepare({1});
+  ASSERT_TRUE(node_.disk().Corrupt("/data-1/t-0/00000000000000000004.log", 70));
+  auto suspect = [](const ReplicaAccess& replica) {
+    replica.damage.Suspect({.read_failed = true});
+    return OkStatus();
+  };
+  ASSERT_TRUE(Run(partition_->Inspect(suspect)).ok());
+  for (int pass = 0; pass < 3; ++pass) {
+    EXPECT_FALSE(partition_->damaged());
+    Repair();
+    world_.RunFor(absl::Seconds(10));
+  }
+  EXPECT_TRUE(partition_->damaged());
+}
+
+TEST_F(ReplicaRepairerTest, AMoveWaitsForTheRepairAndThenCopiesAgain) {
+  Prepare({1});
+  // The second batch is missing from the copy that the move has made so far.
+  std::unique_ptr<storage::Log> copy = storage::Log::Begin(OptionsOf(2), TopicId(0, 7));
+  ASSERT_TRUE(node_.env().file_system.CreateDirectories("/data-2").ok());
+  const std::string with_hole = std::string(original_).erase(original_.size() / 3, original_.size() / 3);
+  ASSERT_TRUE(copy->AppendReplicated(with_hole, 1000).ok());
+  auto future = std::make_unique<storage::FutureLog>(std::move(copy), DirectoryId(0, 200));
+  ASSERT_EQ(Run(partition_->BeginMove(std::move(future))), nullptr);
+  Scrub();
+  EXPECT_EQ(Run(partition_->CopyToFuture(1000)).next, MoveStep::Next::kPause);
+  EXPECT_EQ(Run(partition_->ReplaceLog(Uuid(), 1000)), nullptr);
+  Repair();
+  for (int i = 0; i < 3; ++i) Run(partition_->CopyToFuture(1000));
+  EXPECT_EQ(node_.env().file_system.ReadWhole("/data-2/t-0/00000000000000000000.log").value(), original_);
+}
+
+TEST_F(ReplicaRepairerTest, RetentionSyncsTheFilesOfARoll) {
+  config_.retention_ms = 1;
+  Prepare({1});
+  ASSERT_TRUE(Run(partition_->Maintain(1'000'000)).ok());
+  auto check = [](const ReplicaAccess& replica) {
+    EXPECT_EQ(replica.log.log_start_offset(), Offset(6));
+    EXPECT_FALSE(replica.log.has_unsynced_files());
+    return OkStatus();
+  };
+  ASSERT_TRUE(Run(partition_->Inspect(check)).ok());
 }
 
 TEST_F(ReplicaRepairerTest, ARepeatedFetchLeadsToARepair) {

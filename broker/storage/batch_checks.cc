@@ -21,7 +21,9 @@ std::optional<Damage> CheckBatch(std::string_view batch, Offset expected, std::o
                         header.last_offset() < rules.end_offset;
   if (!in_range) return Unreadable(expected);
   if (!BatchCrcMatches(batch)) {
-    const bool extent_is_known = header.next_offset() == successor.value_or(rules.end_offset);
+    const Offset limit = successor.value_or(rules.end_offset);
+    const bool extent_is_known =
+        rules.gaps_allowed ? header.next_offset() <= limit : header.next_offset() == limit;
     return Damage{Damage::Kind::kUnreadable, expected, extent_is_known ? header.next_offset() : expected + 1};
   }
   if (header.base_offset > expected) {

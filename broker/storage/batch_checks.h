@@ -37,6 +37,9 @@ StatusOr<std::optional<BatchHeader>> ReadBatchHeader(const env::File& file, uint
 
 // Searches [position, limit) byte by byte for a batch with a valid CRC whose base offset lies in
 // [min_offset, max_offset], and returns its position. It lets a reader continue behind damage. Blocks.
+//
+// The result is only a candidate. A record's value can contain the bytes of a complete batch, which the
+// search cannot distinguish from a batch of the log. A narrow range of offsets makes such a match unlikely.
 StatusOr<std::optional<uint64_t>> FindIntactBatch(const env::File& file, uint64_t position, uint64_t limit,
                                                   Offset min_offset, Offset max_offset);
 

@@ -22,6 +22,14 @@ namespace {
 constexpr uint64_t kSnapshotBytes = 16 << 20;
 // Every roll keeps four files open until the next flush. This many rolls force a flush.
 constexpr size_t kMaxUnsyncedRolls = 16;
+// When all logs together have this many unsynced rolls, a log flushes after a single roll.
+constexpr size_t kMaxUnsyncedRollsOfProcess = 256;
+
+bool HoldsTooManyFiles(const ProducerSnapshotFiles& snapshots) {
+  const size_t rolls = snapshots.unsynced_count();
+  return rolls >= kMaxUnsyncedRolls ||
+         (rolls > 0 && ProducerSnapshotFiles::UnsyncedCountOfProcess() >= kMaxUnsyncedRollsOfProcess);
+}
 
 }  // namespace
 
@@ -211,8 +219,8 @@ StatusOr<AppendResult> Log::Write(const Batches& batches, int64_t now_ms) {
   result.last_offset = log_end_offset_ - 1;
   result.log_start_offset = log_start_offset_;
   result.bytes = batches.bytes.size();
-  result.flush_due = log_end_offset_ - recovery_point_ >= config_->flush_messages ||
-                     snapshots_->unsynced_count() >= kMaxUnsyncedRolls;
+  result.flush_due =
+      log_end_offset_ - recovery_point_ >= config_->flush_messages || HoldsTooManyFiles(*snapshots_);
   return result;
 }
 

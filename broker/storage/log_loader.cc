@@ -11,16 +11,34 @@
 #include "broker/storage/producer_state.h"
 #include "broker/storage/segment_list.h"
 #include "broker/storage/segment_recovery.h"
+#include "broker/storage/segment_repair.h"
 #include "broker/storage/transaction_index.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
 namespace {
 
-// Left by a compaction or a deletion that was interrupted.
+// Returns true for a file that an interrupted compaction, deletion or repair has left.
 bool IsUnfinished(const env::DirectoryEntry& entry) {
   const std::string_view name = entry.name;
   return name.ends_with(kCleanedSuffix) || name.ends_with(kDeletedSuffix) || name.ends_with(kSwapSuffix);
+}
+
+// A repair never removes a segment, so its files do not affect the segments and swap files next to them.
+bool IsUnfinishedRemoval(const env::DirectoryEntry& entry) {
+  return IsUnfinished(entry) && !entry.name.ends_with(kRepairSuffix);
+}
+
+// Adds `damage` to the damage checkpoint. A full disk must not keep the log offline, so only a device failure
+// is an error. The repairer writes the checkpoint again later.
+Status AddToDamageCheckpoint(Log& log, env::FileSystem& file_system, const Damage& damage) {
+  std::vector<Damage> all = ReadDamageCheckpoint(file_system, log.directory());
+  if (std::ranges::find(all, damage) == all.end()) all.push_back(damage);
+  Status saved = log.SaveDamage(all);
+  if (saved.ok() || env::IsDeviceFailure(saved)) return saved;
+  log::Warning("storage", "The damage checkpoint of {} was not updated: {}", ToString(log.partition()),
+               Message(saved));
+  return OkStatus();
 }
 
 // A recovery writes the indexes of every log. Keeping thousands of them open until the first flush could
@@ -51,8 +69,8 @@ Status LogLoader::Load() {
 
   DOHLE_ASSIGN_OR_RETURN(std::vector<env::DirectoryEntry> entries,
                          options_.file_system->List(options_.directory));
-  const bool interrupted = std::any_of(entries.begin(), entries.end(), IsUnfinished);
-  if (interrupted) {
+  const bool interrupted = std::any_of(entries.begin(), entries.end(), IsUnfinishedRemoval);
+  if (std::any_of(entries.begin(), entries.end(), IsUnfinished)) {
     DOHLE_RETURN_IF_ERROR(RemoveTemporaryFiles(entries));
     DOHLE_RETURN_IF_ERROR(FinishSwaps(entries));
   }
@@ -98,7 +116,7 @@ Status LogLoader::RemoveTemporaryFiles(std::vector<env::DirectoryEntry>& entries
   Offset first_cleaned(INT64_MAX);
   for (const env::DirectoryEntry& entry : entries) {
     const auto parts = ParseSegmentFileName(entry.name);
-    if (parts && parts->suffix.ends_with(kCleanedSuffix))
+    if (parts && parts->suffix.ends_with(kCleanedSuffix) && IsUnfinishedRemoval(entry))
       first_cleaned = std::min(first_cleaned, parts->base_offset);
   }
   std::vector<env::DirectoryEntry> kept;
@@ -224,13 +242,16 @@ Status LogLoader::RestoreMissingSegments(const std::vector<env::DirectoryEntry>&
       segments.at(next - 1).CloseFiles();
       if (!previous_end.ok() || *previous_end > base) continue;
     }
+    // The empty segment hides the loss from the next start, so the loss is recorded first.
+    const Damage damage{Damage::Kind::kMissing, std::max(base, options_.log_start_offset), end};
+    DOHLE_RETURN_IF_ERROR(AddToDamageCheckpoint(log_, *options_.file_system, damage));
     DOHLE_ASSIGN_OR_RETURN(
         std::unique_ptr<Segment> segment,
         Segment::Create({options_.file_system, &log_.directory_, base, ""}, options_.now_ms));
     segment->set_maybe_has_transaction_index(true);
     segments.Insert(std::move(segment));
     log_.directory_entries_.Add();
-    findings().missing.push_back({Damage::Kind::kMissing, std::max(base, options_.log_start_offset), end});
+    findings().missing.push_back(damage);
   }
   return OkStatus();
 }

@@ -1,6 +1,7 @@
 #include "broker/storage/producer_snapshot_files.h"
 
 #include <algorithm>
+#include <atomic>
 
 #include "broker/storage/checkpoint_file.h"
 #include "broker/storage/file_names.h"
@@ -9,6 +10,8 @@
 
 namespace dohle::storage {
 namespace {
+
+std::atomic<size_t> g_unsynced_snapshots{0};
 
 std::string PathOf(const std::string& directory, Offset offset) {
   return env::JoinPath(directory, SegmentFileName(offset, kSnapshotSuffix));
@@ -20,6 +23,15 @@ ProducerSnapshotFiles::ProducerSnapshotFiles(std::vector<Offset> offsets) : offs
   std::sort(offsets_.begin(), offsets_.end());
 }
 
+ProducerSnapshotFiles::~ProducerSnapshotFiles() { g_unsynced_snapshots -= unsynced_.size(); }
+
+size_t ProducerSnapshotFiles::UnsyncedCountOfProcess() { return g_unsynced_snapshots; }
+
+std::vector<std::shared_ptr<env::File>> ProducerSnapshotFiles::TakeUnsynced() {
+  g_unsynced_snapshots -= unsynced_.size();
+  return std::exchange(unsynced_, {});
+}
+
 Status ProducerSnapshotFiles::Take(env::FileSystem& file_system, const std::string& directory,
                                    const ProducerStates& states) {
   const Offset offset = states.end_offset();
@@ -28,6 +40,7 @@ Status ProducerSnapshotFiles::Take(env::FileSystem& file_system, const std::stri
                          ReplaceFileUnsynced(file_system, PathOf(directory, offset),
                                              EncodeProducerSnapshot(states.producers())));
   unsynced_.push_back(std::move(file));
+  ++g_unsynced_snapshots;
   offsets_.push_back(offset);
   bytes_since_ = 0;
   return OkStatus();

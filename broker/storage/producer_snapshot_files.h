@@ -21,6 +21,9 @@ class ProducerSnapshotFiles {
  public:
   // `offsets`: of the files that are there.
   explicit ProducerSnapshotFiles(std::vector<Offset> offsets);
+  ~ProducerSnapshotFiles();
+  ProducerSnapshotFiles(const ProducerSnapshotFiles&) = delete;
+  ProducerSnapshotFiles& operator=(const ProducerSnapshotFiles&) = delete;
 
   // Writes the state as of its end offset, unless that snapshot exists. The file stays open until
   // TakeUnsynced() hands it to a flush.
@@ -35,7 +38,10 @@ class ProducerSnapshotFiles {
   Status RemoveBelow(env::FileSystem& file_system, const std::string& directory, Offset offset);
   Status RemoveAll(env::FileSystem& file_system, const std::string& directory);
   size_t unsynced_count() const { return unsynced_.size(); }
-  std::vector<std::shared_ptr<env::File>> TakeUnsynced() { return std::exchange(unsynced_, {}); }
+  // Returns the sum of unsynced_count() over all logs, which share the descriptor limit of the process. It
+  // may be called from any thread.
+  static size_t UnsyncedCountOfProcess();
+  std::vector<std::shared_ptr<env::File>> TakeUnsynced();
   void Forget(Offset offset) { std::erase(offsets_, offset); }
 
   std::optional<Offset> latest() const {

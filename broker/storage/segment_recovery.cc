@@ -14,6 +14,18 @@ namespace {
 
 constexpr int32_t kDefaultIndexIntervalBytes = 4096;
 
+// Returns the position of the first intact batch behind the invalid header at `position`, if there is one.
+// `previous` is the position of the last plausible header, and `next_offset` is the offset after its batch.
+StatusOr<std::optional<uint64_t>> FindBatchBehind(const env::File& file, const Segment& segment,
+                                                  uint64_t previous, uint64_t position, Offset next_offset) {
+  // If the previous batch is damaged, its length may have led past intact batches.
+  WholeBatchReader reader(file, previous, position);
+  reader.ConfirmLargeLengths();
+  DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
+  const uint64_t damaged = !batch.empty() && BatchCrcMatches(batch) ? position : previous;
+  return FindIntactBatch(file, damaged + 1, segment.size(), next_offset, segment.base_offset() + INT32_MAX);
+}
+
 }  // namespace
 
 Status SegmentRecovery::LoadOrCreateIndexes() {
@@ -213,15 +225,27 @@ Status SegmentRecovery::RebuildIndexes() {
   segment_.max_timestamp_ = TimestampOffset{-1, place.base_offset};
   segment_.bytes_since_index_entry_ = 0;
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, segment_.file());
-  BatchScanner scanner(*file, 0, segment_.size_);
+  std::optional<BatchScanner> scanner(std::in_place, *file, 0, segment_.size_);
+  uint64_t previous = 0;
+  Offset next_offset = place.base_offset;
   while (true) {
-    auto more = scanner.Next();
-    // A torn or corrupt batch is for recovery, or for the reader of that batch: the rest stays readable.
-    if (more.status().code() == StatusCode::kDataLoss) break;
+    const StatusOr<bool> more = scanner->Next();
+    if (IndicatesDamage(more.status())) {
+      // The batches behind the damage must stay readable, and retention must see their timestamps.
+      DOHLE_ASSIGN_OR_RETURN(const std::optional<uint64_t> intact,
+                             FindBatchBehind(*file, segment_, previous, scanner->position(), next_offset));
+      if (!intact) break;
+      previous = *intact;
+      scanner.emplace(*file, *intact, segment_.size_);
+      segment_.bytes_since_index_entry_ = kDefaultIndexIntervalBytes + 1;
+      continue;
+    }
     if (!more.ok()) return more.status();
     if (!*more) break;
-    DOHLE_RETURN_IF_ERROR(
-        segment_.IndexBatches({&scanner.header(), 1}, scanner.position(), kDefaultIndexIntervalBytes));
+    const BatchHeader& header = scanner->header();
+    previous = scanner->position();
+    if (segment_.CanHold(header.base_offset)) next_offset = header.next_offset();
+    DOHLE_RETURN_IF_ERROR(segment_.IndexBatches({&header, 1}, previous, kDefaultIndexIntervalBytes));
   }
   DOHLE_RETURN_IF_ERROR(segment_.Seal());
   // A flush covers only the newest segments, so it would never sync these files.

@@ -9,9 +9,6 @@
 namespace dohle::storage {
 namespace {
 
-// The cleaner uses the plain suffix, and it may be working on the same segment.
-constexpr std::string_view kRepairSuffix = ".repair.cleaned";
-
 // Returns the complete batch at the start of `bytes`, or an empty view.
 std::string_view FirstBatch(std::string_view bytes) {
   if (bytes.size() < kBatchHeaderBytes) return {};
@@ -34,12 +31,18 @@ StatusOr<std::unique_ptr<SegmentRepair>> SegmentRepair::Start(Log& log, Offset o
   DOHLE_ASSIGN_OR_RETURN(SegmentView view, SegmentView::Open(log, offset, gaps_allowed));
   if (view.active || offset < log.log_start_offset())
     return MakeStatus(StatusCode::kAborted, "the log no longer contains offset {}", offset.value());
+  // The time index reveals a lost tail, and the repair replaces that index.
+  const StatusOr<TimestampOffset> newest = view.FindIn(log)->MaxTimestamp();
+  const bool indexed = newest.ok() && newest->timestamp_ms >= 0 && newest->offset < view.rules.end_offset;
+  const Offset last_expected = indexed ? std::max(offset, newest->offset) : offset;
   return std::unique_ptr<SegmentRepair>(
-      new SegmentRepair(std::move(view), log.config().index_interval_bytes, now_ms));
+      new SegmentRepair(std::move(view), last_expected, log.config().index_interval_bytes, now_ms));
 }
 
-SegmentRepair::SegmentRepair(SegmentView view, int32_t index_interval_bytes, int64_t now_ms)
+SegmentRepair::SegmentRepair(SegmentView view, Offset last_expected_offset, int32_t index_interval_bytes,
+                             int64_t now_ms)
     : view_(std::move(view)),
+      last_expected_offset_(last_expected_offset),
       index_interval_bytes_(index_interval_bytes),
       now_ms_(now_ms),
       next_offset_(view_.base_offset) {}
@@ -60,47 +63,111 @@ Status SegmentRepair::Step(uint64_t max_bytes) {
     DOHLE_ASSIGN_OR_RETURN(copy_, Segment::Create(view_.Place(kRepairSuffix), now_ms_));
   }
   while (next_offset_ < end_offset() && !needs_offer_ && buffer_.size() < max_bytes) {
-    DOHLE_ASSIGN_OR_RETURN(const bool copied_local, CopyLocalBatches(max_bytes));
-    if (copied_local) continue;
-    DOHLE_ASSIGN_OR_RETURN(const bool copied_offered, CopyOfferedBatch());
-    needs_offer_ = !copied_offered;
+    if (!hole_) {
+      DOHLE_RETURN_IF_ERROR(CopyLocalBatches(max_bytes));
+    } else if (hole_->end_offset <= std::max(next_offset_, view_.rules.log_start_offset)) {
+      CloseHole();
+    } else {
+      DOHLE_ASSIGN_OR_RETURN(const bool progressed, CopyOfferedBatch());
+      needs_offer_ = !progressed;
+    }
   }
   DOHLE_RETURN_IF_ERROR(WriteBuffer());
   return next_offset_ < end_offset() ? OkStatus() : Complete();
 }
 
-// Returns true if at least one batch was copied.
-StatusOr<bool> SegmentRepair::CopyLocalBatches(uint64_t max_bytes) {
-  if (view_.file == nullptr) return false;
-  if (position_is_guessed_) {
-    // A later batch would pass as a gap in a compacted log, and the batches before it would be lost.
-    DOHLE_ASSIGN_OR_RETURN(const auto header, ReadBatchHeader(*view_.file, position_, view_.size_bytes));
-    if (!header || header->base_offset != next_offset_) return false;
+// Copies intact batches, and sets `hole_` if it reaches offsets that must come from another replica.
+Status SegmentRepair::CopyLocalBatches(uint64_t max_bytes) {
+  // Each hole needs an offer of its own, so that the caller can ask all replicas before a batch is dropped.
+  offered_at_ = offered_.size();
+  if (view_.file == nullptr) {
+    hole_ = Hole{end_offset(), view_.size_bytes};
+    return OkStatus();
   }
-  const uint64_t start = position_;
   CheckedBatchReader reader(*view_.file, position_, view_.size_bytes, next_offset_, view_.rules);
-  while (buffer_.size() < max_bytes) {
+  while (true) {
+    if (buffer_.size() >= max_bytes) return OkStatus();
     DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
     if (batch.empty()) break;
     Buffer(batch);
-    position_is_guessed_ = false;
+    position_ = reader.position();
   }
-  return position_ > start;
+  const std::optional<Damage>& damage = reader.damage();
+  if (!damage) {
+    hole_ = Hole{end_offset(), view_.size_bytes};
+    if (view_.rules.gaps_allowed && last_expected_offset_ < next_offset_) CloseHole();
+  } else if (damage->kind == Damage::Kind::kMissing) {
+    hole_ = Hole{damage->end_offset, position_};
+  } else {
+    // The length of the damaged batch may be wrong, so the search starts inside that batch.
+    DOHLE_ASSIGN_OR_RETURN(hole_, FindEndOfHole(position_ + 1, next_offset_ + 1));
+    hole_->has_intact_records = damage->kind == Damage::Kind::kWrongEpoch;
+  }
+  return OkStatus();
 }
 
-// Continues with the rest of the last offer. Returns false if that does not contain the next batch.
+// Finds the first intact local batch at or after `position` whose base offset is at least `min_offset`.
+StatusOr<SegmentRepair::Hole> SegmentRepair::FindEndOfHole(uint64_t position, Offset min_offset) const {
+  // A batch with a wrong epoch ends the hole too, and then becomes a hole of its own.
+  BatchRules rules;
+  rules.end_offset = end_offset();
+  rules.gaps_allowed = true;
+  while (true) {
+    DOHLE_ASSIGN_OR_RETURN(
+        const std::optional<uint64_t> found,
+        FindIntactBatch(*view_.file, position, view_.size_bytes, min_offset, end_offset() - 1));
+    if (!found) return Hole{end_offset(), view_.size_bytes};
+    CheckedBatchReader reader(*view_.file, *found, view_.size_bytes, min_offset, rules, kBatchHeaderBytes);
+    DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
+    if (!batch.empty()) return Hole{*FirstOffset(batch), *found};
+    position = *found + 1;
+  }
+}
+
+// Continues with the local batch behind the hole.
+void SegmentRepair::CloseHole() {
+  changed_ = changed_ || position_ != hole_->end_position;
+  position_ = hole_->end_position;
+  next_offset_ = std::max(next_offset_, hole_->end_offset);
+  hole_.reset();
+}
+
+// Handles a replica whose next batch, at `peer_offset`, lies behind the hole. Returns true if it closed the
+// hole.
+bool SegmentRepair::AcceptGap(Offset peer_offset) {
+  if (hole_->has_intact_records) return false;
+  if (!view_.rules.gaps_allowed) {
+    // Only the same gap in both replicas shows that the topic was once compacted.
+    const bool is_tail = hole_->end_offset == end_offset();
+    if (position_ != hole_->end_position || (!is_tail && peer_offset != hole_->end_offset)) return false;
+    view_.rules.gaps_allowed = true;
+  }
+  CloseHole();
+  return true;
+}
+
+// A batch at exactly the expected offset always fits. If it reaches beyond the hole, the local batch that
+// seemed to end the hole has a damaged base offset.
+bool SegmentRepair::FitsIntoHole(const BatchHeader& header) const {
+  return header.base_offset == next_offset_ || header.next_offset() <= hole_->end_offset;
+}
+
+// Continues with the rest of the last offer. Returns false if that does not show what comes next.
 StatusOr<bool> SegmentRepair::CopyOfferedBatch() {
   while (true) {
     const std::string_view rest = std::string_view(offered_).substr(offered_at_);
     const std::string_view batch = FirstBatch(rest);
     if (batch.empty()) return false;
-    offered_at_ += batch.size();
     const BatchHeader header = DecodeBatchHeader(batch.data());
+    // A response comes from one segment, so a gap between two of its batches is not a lost segment.
+    if (header.base_offset == hole_->end_offset && view_.rules.gaps_allowed)
+      return AcceptGap(header.base_offset);
+    offered_at_ += batch.size();
     const std::optional<Offset> successor = FirstOffset(rest.substr(batch.size()));
     const bool already_copied = header.base_offset < next_offset_;
     if (already_copied && successor && *successor <= next_offset_) continue;
     const bool unconfirmed_gap = header.base_offset > next_offset_ && !successor;
-    if (unconfirmed_gap || CheckBatch(batch, next_offset_, successor, view_.rules)) {
+    if (unconfirmed_gap || !FitsIntoHole(header) || CheckBatch(batch, next_offset_, successor, view_.rules)) {
       offered_at_ = offered_.size();
       return false;
     }
@@ -111,26 +178,20 @@ StatusOr<bool> SegmentRepair::CopyOfferedBatch() {
 
 StatusOr<bool> SegmentRepair::Offer(std::string_view batches) {
   const std::string_view batch = FirstBatch(batches);
-  if (batch.empty() || !BatchCrcMatches(batch)) return false;
-  const std::optional<Offset> successor = FirstOffset(batches.substr(batch.size()));
-  if (*FirstOffset(batch) >= end_offset()) {
-    // The other replica has no records in the rest of this segment either.
-    if (!view_.rules.gaps_allowed && position_ != view_.size_bytes) return false;
-    next_offset_ = end_offset();
-    needs_offer_ = false;
-    return true;
+  if (!needs_offer_ || batch.empty() || !BatchCrcMatches(batch)) return false;
+  const BatchHeader header = DecodeBatchHeader(batch.data());
+  if (header.base_offset >= hole_->end_offset) {
+    needs_offer_ = !AcceptGap(header.base_offset);
+    return !needs_offer_;
   }
-  std::optional<Damage> damage = CheckBatch(batch, next_offset_, successor, view_.rules);
-  if (damage) {
-    // If two replicas store the same bytes, the batch is right and our expectation was wrong.
+  if (!FitsIntoHole(header)) return false;
+  const std::optional<Offset> successor = FirstOffset(batches.substr(batch.size()));
+  if (const std::optional<Damage> damage = CheckBatch(batch, next_offset_, successor, view_.rules)) {
+    // If two replicas store the same bytes, the batch is right and the leader epoch checkpoint is wrong.
     DOHLE_ASSIGN_OR_RETURN(const bool confirmed, MatchesLocalBytes(batch));
-    if (!confirmed || damage->kind == Damage::Kind::kUnreadable) return false;
-    if (damage->kind == Damage::Kind::kMissing) {
-      view_.rules.gaps_allowed = true;
-    } else {
-      view_.rules.epochs.Clear();
-      epochs_wrong_ = true;
-    }
+    if (!confirmed || damage->kind != Damage::Kind::kWrongEpoch) return false;
+    view_.rules.epochs.Clear();
+    epochs_wrong_ = true;
   }
   DOHLE_RETURN_IF_ERROR(CopyFetchedBatch(batch));
   offered_ = batches.substr(batch.size());
@@ -141,11 +202,29 @@ StatusOr<bool> SegmentRepair::Offer(std::string_view batches) {
 
 Status SegmentRepair::CopyFetchedBatch(std::string_view batch) {
   DOHLE_ASSIGN_OR_RETURN(const bool same, MatchesLocalBytes(batch));
-  changed_ = changed_ || !same;
-  position_is_guessed_ = position_is_guessed_ || !same;
   fetched_bytes_ += batch.size();
   Buffer(batch);
+  if (same) {
+    position_ += batch.size();
+    hole_.reset();
+    return OkStatus();
+  }
+  changed_ = true;
+  hole_->has_intact_records = false;
+  // The fetched batch may reveal that the search for the end of the hole has found a false batch.
+  while (hole_->end_position < view_.size_bytes) {
+    DOHLE_ASSIGN_OR_RETURN(const bool inside_value, ContainsEndOfHole(batch));
+    if (!inside_value && hole_->end_offset >= next_offset_) break;
+    DOHLE_ASSIGN_OR_RETURN(hole_, FindEndOfHole(hole_->end_position + 1, next_offset_));
+  }
   return OkStatus();
+}
+
+// Returns true if the header that seems to end the hole is part of a record of `batch`.
+StatusOr<bool> SegmentRepair::ContainsEndOfHole(std::string_view batch) const {
+  std::string header(kBatchHeaderBytes, '\0');
+  DOHLE_RETURN_IF_ERROR(view_.file->ReadAt(hole_->end_position, header.data(), header.size()).status());
+  return batch.find(header, kBatchHeaderBytes) != std::string_view::npos;
 }
 
 StatusOr<bool> SegmentRepair::MatchesLocalBytes(std::string_view batch) const {
@@ -158,7 +237,6 @@ StatusOr<bool> SegmentRepair::MatchesLocalBytes(std::string_view batch) const {
 void SegmentRepair::Buffer(std::string_view batch) {
   buffer_ += batch;
   buffered_headers_.push_back(DecodeBatchHeader(batch.data()));
-  position_ += batch.size();
   next_offset_ = buffered_headers_.back().next_offset();
 }
 

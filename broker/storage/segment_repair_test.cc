@@ -11,6 +11,7 @@
 #include "broker/storage/test_batches.h"
 #include "broker/storage/test_clock.h"
 #include "broker/storage/test_directory.h"
+#include "broker/storage/time_index.h"
 #include "lib/env/sim/sim_disk.h"
 #include "lib/env/sim/sim_file_system.h"
 
@@ -62,7 +63,7 @@ class SegmentRepairTest : public ::testing::Test {
     return "/log/" + SegmentFileName(Offset(base), suffix);
   }
   static std::string ReadAt(Log& log, Offset offset) {
-    auto read = log.Read({.offset = offset, .max_bytes = 1 << 20, .upper_bound = kEnd});
+    auto read = log.Read({.offset = offset, .max_bytes = 1 << 20, .upper_bound = log.log_end_offset()});
     return read.ok() ? testing::ReadSlice(read->records) : "";
   }
   static std::string ReadAll(Log& log) {
@@ -106,6 +107,23 @@ class SegmentRepairTest : public ::testing::Test {
     EXPECT_FALSE(Verify().has_value());
   }
 
+  // Removes a batch from the closed segment at `base` as compaction would, and reopens both logs.
+  void RemoveBatch(const std::string& directory, int64_t base, size_t index) {
+    const std::string path = directory + "/" + SegmentFileName(Offset(base), "");
+    std::string bytes = file_system_.ReadWhole(path + ".log").value();
+    ASSERT_TRUE(file_system_.WriteWhole(path + ".log", bytes.erase(index * batch_bytes_, batch_bytes_)).ok());
+    ASSERT_TRUE(file_system_.Remove(path + ".index").ok());
+    peer_ = Open("/peer", kEnd, true);
+    Restart();
+  }
+  // Repairs the segment of a compacted log that is damaged at `offset`, and returns its new content.
+  std::string RepairCompacted(int64_t offset) {
+    const auto repair = Copy(Offset(offset), /*gaps_allowed=*/true);
+    if (repair == nullptr || !repair->Install(*log_).ok()) return "The repair has failed.";
+    return SegmentBytes(repair->base_offset().value());
+  }
+  std::string SegmentBytes(int64_t base) { return file_system_.ReadWhole(Path(base)).value(); }
+
   const size_t batch_bytes_ = testing::SimpleBatch(2).size();
   env::SimDisk disk_{1};
   testing::StoppedClock clock_;
@@ -142,6 +160,88 @@ TEST_F(SegmentRepairTest, ReplicasThatAreDamagedInDifferentBatchesLoseNothing) {
   ASSERT_TRUE(disk_.Corrupt("/peer/" + SegmentFileName(Offset(0), kLogSuffix), batch_bytes_ + 70));
   ExpectRepairable();
   EXPECT_EQ(ReadAll(*log_), original);
+}
+
+TEST_F(SegmentRepairTest, APeerThatHasLostTheSegmentCostsNoIntactBatch) {
+  std::string expected = SegmentBytes(8);
+  ASSERT_TRUE(file_system_.Remove("/peer/" + SegmentFileName(Offset(8), kLogSuffix)).ok());
+  peer_ = Open("/peer", kEnd, true);
+  ASSERT_TRUE(disk_.Corrupt(Path(8), batch_bytes_ + 70));
+  EXPECT_EQ(Copy(Offset(10)), nullptr) << "A topic that is not compacted has no gaps.";
+  EXPECT_EQ(RepairCompacted(10), expected.erase(batch_bytes_, batch_bytes_));
+}
+
+TEST_F(SegmentRepairTest, BatchesThatOnlyThePeerHasCompactedAreKept) {
+  std::string expected = SegmentBytes(8);
+  RemoveBatch("/peer", 8, 2);
+  RemoveBatch("/peer", 8, 0);
+  ASSERT_TRUE(disk_.Corrupt(Path(8), 70));
+  EXPECT_EQ(RepairCompacted(8), expected.erase(0, batch_bytes_));
+}
+
+TEST_F(SegmentRepairTest, BatchesThatOnlyThisReplicaHasCompactedAreNotRestored) {
+  RemoveBatch("/log", 8, 3);
+  const std::string expected = SegmentBytes(8);
+  ASSERT_TRUE(disk_.Corrupt(Path(8), 70));
+  EXPECT_EQ(RepairCompacted(8), expected);
+}
+
+TEST_F(SegmentRepairTest, AGapThatBothReplicasHaveIsConfirmed) {
+  RemoveBatch("/log", 8, 1);
+  RemoveBatch("/peer", 8, 1);
+  const auto repair = Copy(Offset(10));
+  ASSERT_NE(repair, nullptr);
+  EXPECT_FALSE(repair->changed());
+}
+
+TEST_F(SegmentRepairTest, ABatchInsideAValueIsNotMistakenForABatchOfTheLog) {
+  std::string inner = testing::SimpleBatch(1);
+  kafka::SetBaseOffset(inner.data(), kEnd + 1);
+  testing::TestBatch outer;
+  outer.records.emplace_back().value = inner;
+  for (Log* log : {log_.get(), peer_.get()}) {
+    for (std::string batch : {testing::Encode(outer), testing::SimpleBatch(1, 2000)})
+      ASSERT_TRUE(log->Append(batch, AppendOrigin::kClient, LeaderEpoch(3), 1).ok());
+  }
+  const std::string expected = SegmentBytes(kEnd.value());
+  ASSERT_TRUE(disk_.Corrupt(Path(kEnd.value()), 18));
+  EXPECT_EQ(RepairCompacted(kEnd.value()), expected);
+}
+
+TEST_F(SegmentRepairTest, RebuiltIndexesCoverTheBatchesBehindADamagedHeader) {
+  // The first position holds the magic byte, and the second one the low byte of the length.
+  for (const size_t position : {size_t{16}, size_t{11}}) {
+    SCOPED_TRACE(position);
+    Reset();
+    ASSERT_TRUE(disk_.Corrupt(Path(8), batch_bytes_ + position, 0x80));
+    ASSERT_TRUE(file_system_.Remove(Path(8, kIndexSuffix)).ok());
+    Restart();
+    EXPECT_EQ(ReadAt(*log_, Offset(14)), ReadAt(*peer_, Offset(14)));
+    EXPECT_TRUE(file_system_.ReadWhole(Path(8, kTimeIndexSuffix))
+                    .value()
+                    .ends_with(file_system_.ReadWhole("/peer/" + SegmentFileName(Offset(8), kTimeIndexSuffix))
+                                   .value()
+                                   .substr(TimeIndex::kEntryBytes)));
+  }
+}
+
+TEST_F(SegmentRepairTest, TheCopyOfARepairDoesNotCancelAFinishedCompaction) {
+  const std::string expected = SegmentBytes(8);
+  for (const std::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix})
+    ASSERT_TRUE(file_system_.Rename(Path(8, suffix), Path(8, suffix) + ".swap").ok());
+  ASSERT_TRUE(file_system_.WriteWhole(Path(0) + ".repair.cleaned", "unfinished").ok());
+  Restart(/*clean=*/false);
+  EXPECT_EQ(ReadAt(*log_, Offset(8)), expected);
+  EXPECT_FALSE(file_system_.Exists(Path(0) + ".repair.cleaned"));
+}
+
+TEST_F(SegmentRepairTest, ALostSegmentIsRememberedAfterACrashDuringStartUp) {
+  ASSERT_TRUE(file_system_.Remove(Path(8)).ok());
+  Restart();
+  Restart(/*clean=*/false);
+  ASSERT_NE(log_->load_findings(), nullptr);
+  const std::vector<Damage> expected = {{Damage::Kind::kMissing, Offset(8), Offset(16)}};
+  EXPECT_EQ(log_->load_findings()->missing, expected);
 }
 
 TEST_F(SegmentRepairTest, NothingChangesIfThePeerIsDamagedInTheSameBatch) {

@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "broker/storage/producer_snapshot_files.h"
 #include "broker/storage/test_batches.h"
 #include "broker/storage/test_clock.h"
 #include "broker/storage/test_directory.h"
@@ -90,6 +91,20 @@ TEST_F(UnsyncedFilesTest, RollsIdlenessAndShutdownCloseOnlySyncedFiles) {
   EXPECT_FALSE(log_->has_unsynced_files());
   log_.reset();
   EXPECT_EQ(watched_.violations, std::set<std::string>());
+}
+
+TEST_F(UnsyncedFilesTest, TheRollsOfOtherLogsForceAFlush) {
+  ASSERT_TRUE(watched_.CreateDirectories("/other").ok());
+  ProducerSnapshotFiles other({});
+  ProducerStates states;
+  for (int i = 1; i <= 256; ++i) {
+    states.set_end_offset(Offset(i));
+    ASSERT_TRUE(other.Take(watched_, "/other", states).ok());
+  }
+  EXPECT_FALSE(Append(testing::SimpleBatch(1, 1000, 800)).flush_due);
+  EXPECT_TRUE(Append(testing::SimpleBatch(1, 1000, 800)).flush_due);
+  other.TakeUnsynced();
+  EXPECT_FALSE(Append(testing::SimpleBatch(1, 1000, 800)).flush_due);
 }
 
 TEST_F(UnsyncedFilesTest, ManyRollsForceAFlush) {
