@@ -1,6 +1,6 @@
 """A client that attacks every listener of a cluster continuously, with valid and invalid requests.
 
-The attacks run in their own process at the lowest priority, because a real attacker does not take processor time
+The attacks run in their own process at a low priority, because a real attacker does not take processor time
 away from the brokers. hostile_requests.py explains what the client may send.
 """
 
@@ -195,7 +195,7 @@ def _exit_on_error(arguments):
 def main():
     threading.excepthook = _exit_on_error
     attacker = _Attacker(json.loads(sys.argv[1]))
-    os.nice(19)
+    os.nice(10)
     for line in sys.stdin:
         {"attack": attacker.attack, "pause": attacker.pause}[line.strip()]()
         print(json.dumps(attacker.counts), flush=True)
