@@ -26,7 +26,7 @@ constexpr int16_t kFirstFetchWithGroupError = 2;
 bool Allowed(const TopicFilter& filter, std::string_view name) { return !filter || filter(name); }
 
 // A loop over a request yields its executor after this many elements.
-constexpr size_t kElementsPerTurn = 4096;
+constexpr size_t kElementsPerTurn = 512;
 
 // Gives each topic one entry in a response, in the order in which the topics are first mentioned.
 template <typename Topic>

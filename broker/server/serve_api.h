@@ -18,6 +18,7 @@
 #include "broker/server/dispatcher.h"
 #include "broker/server/error_tally.h"
 #include "broker/server/forwarding.h"
+#include "broker/server/large_requests.h"
 #include "broker/server/limits.h"
 #include "broker/server/request_context.h"
 #include "lib/base/log.h"
@@ -58,25 +59,36 @@ std::optional<kafka::EncodedMessage> EncodeResponse(RequestContext& context, kaf
   return writer.Finish();
 }
 
-// Decodes `body` and returns the memory that the arrays of `request` take, in bytes. Returns nothing and
-// closes the connection if the request is malformed or needs too much memory. Like Kafka, the function
-// ignores bytes that follow the request.
+// Decodes `body`, and sets `decoded_bytes` to the memory that the arrays of `request` take. Fails if the
+// request is malformed or needs too much memory. Like Kafka, the function ignores bytes that follow the
+// request.
 template <typename Request>
-std::optional<size_t> DecodeRequest(RequestContext& context, std::string_view body, Request* request) {
+Status DecodeRequest(std::string_view body, int16_t version, Request* request, size_t* decoded_bytes) {
   kafka::DecodeLimit limit(kMaxDecodedRequestBytes);
   kafka::Reader reader(body);
-  const Status decoded = Decode(reader, context.api_version, request);
-  if (decoded.ok()) return limit.used_bytes();
-  RefuseMalformed(context, Request::kApiKey, Message(decoded));
-  return std::nullopt;
+  Status decoded = Decode(reader, version, request);
+  *decoded_bytes = limit.used_bytes();
+  return decoded;
 }
 
 template <typename Handler>
 env::Task<std::optional<kafka::EncodedMessage>> ServeApi(RequestContext& context, std::string_view body) {
   constexpr kafka::ApiKey kKey = Handler::Request::kApiKey;
   typename Handler::Request request;
-  const std::optional<size_t> decoded_bytes = DecodeRequest(context, body, &request);
-  if (!decoded_bytes || !context.ChargeMemory(*decoded_bytes)) co_return std::nullopt;
+  // Produce and Fetch are large in ordinary traffic too, and they would only be delayed by a change of
+  // thread.
+  const bool use_worker = kKey != kafka::ApiKey::kProduce && kKey != kafka::ApiKey::kFetch &&
+                          body.size() >= kMinLargeRequestBytes;
+  Status decoded;
+  size_t decoded_bytes = 0;
+  const auto decode = [&] { decoded = DecodeRequest(body, context.api_version, &request, &decoded_bytes); };
+  if (use_worker) {
+    co_await RunOnWorker(context, decode);
+  } else {
+    decode();
+  }
+  if (!decoded.ok()) RefuseMalformed(context, kKey, Message(decoded));
+  if (!decoded.ok() || !context.ChargeMemory(decoded_bytes)) co_return std::nullopt;
   if constexpr (kKey == kafka::ApiKey::kJoinGroup || kKey == kafka::ApiKey::kSyncGroup) {
     context.discard_request = [&context, &request] {
       request = typename Handler::Request();
@@ -85,18 +97,34 @@ env::Task<std::optional<kafka::EncodedMessage>> ServeApi(RequestContext& context
     };
   }
   typename Handler::Response response = co_await Handler::Handle(context, request);
+  std::optional<kafka::EncodedMessage> encoded;
+  const auto encode = [&] {
+    if (context.metrics != nullptr || context.tally_errors) TallyErrors(response, context.errors);
+    if (!context.unanswered()) encoded = EncodeResponse(context, kKey, context.api_version, response);
+  };
+  if (use_worker) {
+    co_await RunOnWorker(context, [&] {
+      encode();
+      // Freeing the elements takes about as long as encoding them.
+      response = typename Handler::Response();
+      request = typename Handler::Request();
+    });
+  } else {
+    encode();
+  }
   // A forwarded request may be served several times, and its charges must not add up.
   context.ReleaseMemory();
-  if (context.metrics != nullptr || context.tally_errors) TallyErrors(response, context.errors);
-  if (context.unanswered()) co_return std::nullopt;
-  co_return EncodeResponse(context, kKey, context.api_version, response);
+  co_return encoded;
 }
 
 // Returns whether `body` is a valid request. If it is not, the connection is closed.
 template <typename Request>
 bool AcceptRequest(RequestContext& context, std::string_view body) {
   Request request;
-  return DecodeRequest(context, body, &request).has_value();
+  size_t decoded_bytes = 0;
+  const Status decoded = DecodeRequest(body, context.api_version, &request, &decoded_bytes);
+  if (!decoded.ok()) RefuseMalformed(context, Request::kApiKey, Message(decoded));
+  return decoded.ok();
 }
 
 // Serves an API of the active controller. See ServeOnActiveController().

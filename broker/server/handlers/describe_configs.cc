@@ -31,7 +31,7 @@ using metadata::ConfigResourceType;
 using metadata::MetadataImage;
 using Result = DescribeConfigsResponse::DescribeConfigsResult;
 
-constexpr size_t kDescribedEntriesPerTurn = 500;
+constexpr size_t kDescribedEntriesPerTurn = 200;
 
 // Tools describe all topics of a cluster in one request. This much memory holds about 50,000 topics.
 constexpr size_t kMaxTopicDescriptionBytes = size_t{256} << 20;

@@ -16,6 +16,7 @@ namespace {
 
 // So many rounds of posted work may go before the descriptors and timers are looked at again.
 constexpr int kRoundsPerPoll = 8;
+constexpr absl::Duration kMaxTimeBetweenPolls = absl::Microseconds(200);
 constexpr size_t kItemsKept = 1024;  // capacity that a queue keeps after a burst
 
 int MsUntil(MonotonicTime now, MonotonicTime when) {
@@ -146,7 +147,14 @@ void EventLoop::Loop() {
       const std::lock_guard<std::mutex> lock(mutex_);
       if (stopping_) return;
     }
-    for (int round = 0; round < kRoundsPerPoll && !local_.empty(); ++round) RunItems();
+    // A coroutine that yields in every round must not keep the sockets and timers waiting for all the rounds.
+    // Most turns have only one round, and they do not read the clock.
+    MonotonicTime deadline;
+    for (int round = 0; round < kRoundsPerPoll && !local_.empty(); ++round) {
+      if (round == 1) deadline = clock_.Now() + kMaxTimeBetweenPolls;
+      if (round > 1 && clock_.Now() >= deadline) break;
+      RunItems();
+    }
     RunTimers();
     Poll();
   }
