@@ -2,14 +2,14 @@
 
     churn.py BOOTSTRAP
 
-A round creates a topic, writes compressed records with keys to it, reads them in a new group, and deletes the group
-and the topic. It prints "round NUMBER" if it succeeded, and "failed NUMBER REASON" if a fault interrupted it.
-Whatever an interrupted round leaves behind is deleted by a later one, so the cluster's state does not grow.
+A round deletes the topics and groups of earlier rounds, creates a topic, writes compressed records with keys to it, and
+reads them in a new group. It prints "round NUMBER" if it succeeded, and "failed NUMBER REASON" if a fault interrupted it.
 """
 
 import itertools
+import multiprocessing
+import select
 import sys
-import threading
 
 from confluent_kafka import Consumer, KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -18,8 +18,6 @@ SETTINGS = {"bootstrap.servers": sys.argv[1], "socket.timeout.ms": 10_000, "log_
 PREFIX = "churn-"
 RECORDS = 5000
 TIMEOUT_S = 20
-
-ending = threading.Event()
 
 
 def wait_for_all(futures):
@@ -52,22 +50,30 @@ def consume(topic):
         consumer.close()
 
 
-def main():
-    threading.Thread(target=lambda: (sys.stdin.read(), ending.set()), daemon=True).start()
+def run_round(number, codec):
+    topic = f"{PREFIX}{number}"
     admin = AdminClient(SETTINGS)
+    try:
+        delete_leftovers(admin)
+        config = {"cleanup.policy": "compact" if number % 2 else "delete", "segment.ms": "1000"}
+        wait_for_all(admin.create_topics([NewTopic(topic, 6, config=config)], request_timeout=TIMEOUT_S))
+        produce(topic, codec)
+        consume(topic)
+        print("round", number, flush=True)
+    except KafkaException as error:
+        print("failed", number, error, flush=True)
+
+
+def main():
     for number, codec in enumerate(itertools.cycle(["none", "gzip", "snappy", "lz4", "zstd"])):
-        if ending.wait(1):
+        if select.select([sys.stdin], [], [], 1)[0]:
             return
-        topic = f"{PREFIX}{number}"
-        try:
-            delete_leftovers(admin)
-            config = {"cleanup.policy": "compact" if number % 2 else "delete", "segment.ms": "1000"}
-            wait_for_all(admin.create_topics([NewTopic(topic, 6, config=config)], request_timeout=TIMEOUT_S))
-            produce(topic, codec)
-            consume(topic)
-            print("round", number, flush=True)
-        except KafkaException as error:
-            print("failed", number, error, flush=True)
+        # Each round has its own process, because an assertion in librdkafka's admin client can fail while brokers are unreachable.
+        process = multiprocessing.get_context("fork").Process(target=run_round, args=(number, codec))
+        process.start()
+        process.join()
+        if process.exitcode != 0:
+            print("failed", number, "The client exited with code", process.exitcode, flush=True)
 
 
 main()
