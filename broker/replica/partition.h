@@ -476,8 +476,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   std::atomic<const Attachment*> attachment_{nullptr};  // owned
   std::atomic<int64_t> unflushed_since_ms_{0};
   std::atomic<uint64_t> owed_checkpoint_{0};
-  std::atomic<bool> has_followers_{false};  // replicating_ is there
-  std::atomic<bool> moving_{false};         // future_ is there
+  std::atomic<bool> has_followers_{false};  // True if replicating_ is set.
+  std::atomic<bool> moving_{false};         // True if future_ is set.
   std::atomic<bool> damaged_{false};
   std::atomic<bool> needs_repair_{false};
   std::atomic<uint32_t> repair_count_{0};

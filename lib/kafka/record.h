@@ -119,7 +119,7 @@ class RecordReader {
   std::unique_ptr<char, FreeBuffer> buffer_;
   size_t capacity_ = 0;
   Compressor* copy_to_ = nullptr;
-  std::string_view available_;  // what was not yet parsed: of buffer_, or of the batch
+  std::string_view available_;  // The unparsed bytes of buffer_ or of the batch.
   size_t decompressed_ = 0;
   int32_t index_ = 0;
   int64_t last_delta_ = -1;

@@ -95,7 +95,7 @@ def test_commands_apply_and_delete(world, tmp_path):
     world.gone("Topic", "orders")
     world.ready("Topic", "clicks")
     check("name: clicks" in (world.directory / "quickstart.yaml").read_text(), "the file lost another Topic")
-    contains(world.command("delete", "topic", "orders", ok=False), "does not exist", "delete of what isn't there")
+    contains(world.command("delete", "topic", "orders", ok=False), "does not exist", "the deletion of a resource that does not exist")
 
 
 def test_second_operator_is_refused(world):

@@ -1,4 +1,4 @@
-"""The operator wipes a volume only for a disk failure, so the broker must tell that cause from all others."""
+"""The operator wipes a volume only for a disk failure, so the broker must distinguish that cause from all others."""
 
 import contextlib
 

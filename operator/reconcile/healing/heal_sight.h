@@ -19,7 +19,7 @@ enum class NodeState { kUnknown, kReady, kNotReady, kGone, kOutOfService };
 struct HealClaim {
   std::string name, uid;  // both "": there is no claim now
   bool deleting = false;
-  bool lost = false;         // its PersistentVolume is gone
+  bool lost = false;         // The PersistentVolume no longer exists.
   bool failed = false;       // True if the directory is offline after an I/O error.
   bool unwritable = false;   // True if the directory is offline because it is full or write-protected.
   std::string replaced_for;  // The cause for which the operator deleted the previous claim of this name.
