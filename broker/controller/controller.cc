@@ -4,6 +4,7 @@
 
 #include "broker/controller/alter_partition.h"
 #include "broker/controller/brokers.h"
+#include "broker/controller/client_quotas.h"
 #include "broker/controller/configs.h"
 #include "broker/controller/controller_state.h"
 #include "broker/controller/directories.h"
@@ -12,6 +13,7 @@
 #include "broker/controller/reassignments.h"
 #include "broker/controller/request_limits.h"
 #include "broker/controller/restart_permits.h"
+#include "broker/controller/scram_credentials.h"
 #include "broker/controller/topics.h"
 #include "broker/metadata/delta.h"
 #include "lib/env/limited_log.h"
@@ -219,6 +221,22 @@ env::Task<StatusOr<kafka::UpdateFeaturesResponse>> Controller::UpdateFeatures(
   if (absl::IsUnavailable(raised)) co_return raised;
   if (!raised.ok()) co_return KraftVersionRefusal(*raise, raised);
   co_return response;
+}
+
+// ---- quotas and credentials
+
+env::Task<StatusOr<kafka::AlterClientQuotasResponse>> Controller::AlterClientQuotas(
+    const kafka::AlterClientQuotasRequest& request) {
+  return RunForClient<kafka::AlterClientQuotasResponse>(
+      state_.get(), CountElements(request),
+      [&request](const DecisionContext& context) { return controller::AlterClientQuotas(context, request); });
+}
+env::Task<StatusOr<kafka::AlterUserScramCredentialsResponse>> Controller::AlterUserScramCredentials(
+    const kafka::AlterUserScramCredentialsRequest& request) {
+  return RunForClient<kafka::AlterUserScramCredentialsResponse>(
+      state_.get(), CountElements(request), [&request](const DecisionContext& context) {
+        return controller::AlterUserScramCredentials(context, request);
+      });
 }
 
 // ---- partitions

@@ -27,12 +27,16 @@
 namespace dohle::kafka {
 struct AllocateProducerIdsRequest;
 struct AllocateProducerIdsResponse;
+struct AlterClientQuotasRequest;
+struct AlterClientQuotasResponse;
 struct AlterConfigsRequest;
 struct AlterConfigsResponse;
 struct AlterPartitionReassignmentsRequest;
 struct AlterPartitionReassignmentsResponse;
 struct AlterPartitionRequest;
 struct AlterPartitionResponse;
+struct AlterUserScramCredentialsRequest;
+struct AlterUserScramCredentialsResponse;
 struct AssignReplicasToDirsRequest;
 struct AssignReplicasToDirsResponse;
 struct BrokerHeartbeatRequest;
@@ -147,6 +151,13 @@ class Controller {
   // `version` of the request: v0 has other fields.
   env::Task<StatusOr<kafka::UpdateFeaturesResponse>> UpdateFeatures(
       const kafka::UpdateFeaturesRequest& request, int16_t version);
+
+  // ---- quotas and credentials
+  // These functions store client quotas (KIP-546) and SCRAM credentials (KIP-554) in the metadata.
+  env::Task<StatusOr<kafka::AlterClientQuotasResponse>> AlterClientQuotas(
+      const kafka::AlterClientQuotasRequest& request);
+  env::Task<StatusOr<kafka::AlterUserScramCredentialsResponse>> AlterUserScramCredentials(
+      const kafka::AlterUserScramCredentialsRequest& request);
 
   // ---- brokers
   env::Task<StatusOr<kafka::BrokerRegistrationResponse>> RegisterBroker(

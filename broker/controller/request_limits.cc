@@ -1,8 +1,13 @@
 #include "broker/controller/request_limits.h"
 
+#include <algorithm>
+
+#include "broker/controller/decision.h"
 #include "broker/metadata/endpoint_limits.h"
+#include "lib/kafka/messages/alter_client_quotas_request.h"
 #include "lib/kafka/messages/alter_configs_request.h"
 #include "lib/kafka/messages/alter_partition_reassignments_request.h"
+#include "lib/kafka/messages/alter_user_scram_credentials_request.h"
 #include "lib/kafka/messages/broker_registration_request.h"
 #include "lib/kafka/messages/controller_registration_request.h"
 #include "lib/kafka/messages/create_partitions_request.h"
@@ -18,6 +23,7 @@ namespace {
 
 constexpr int16_t kLastSecurityProtocol = 3;  // SASL_SSL
 constexpr size_t kMaxQuotedNameBytes = 255;
+constexpr size_t kElementsPerRecord = kMaxRequestElements / kMaxRecordsPerRequest;
 
 ApiError InvalidRegistration(std::string message) {
   return ApiError(ErrorCode::kInvalidRegistration, std::move(message));
@@ -68,6 +74,17 @@ size_t CountConfigs(const Request& request) {
 }
 
 }  // namespace
+
+size_t CountElements(const kafka::AlterClientQuotasRequest& request) {
+  size_t count = 0;
+  for (const auto& entry : request.entries)
+    count += std::max(entry.entity.size(), kElementsPerRecord * std::max<size_t>(1, entry.ops.size()));
+  return count;
+}
+
+size_t CountElements(const kafka::AlterUserScramCredentialsRequest& request) {
+  return kElementsPerRecord * (request.deletions.size() + request.upsertions.size());
+}
 
 size_t CountElements(const kafka::AlterConfigsRequest& request) { return CountConfigs(request); }
 
@@ -143,6 +160,13 @@ ApiError CheckLimits(const kafka::ControllerRegistrationRequest& request) {
 
 ApiError TooManyRecords() {
   return ApiError(ErrorCode::kPolicyViolation, "Unable to perform excessively large batch operation.");
+}
+
+ApiError TooManySecurityRecords() {
+  return ApiError(
+      ErrorCode::kPolicyViolation,
+      fmt::format("A cluster can store {} client quotas and SCRAM credentials. Remove some first.",
+                  kMaxSecurityRecords));
 }
 
 std::string AbbreviateTopicName(std::string_view name) {

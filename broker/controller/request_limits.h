@@ -22,13 +22,21 @@ inline constexpr size_t kMaxLogDirectories = 1'000;
 inline constexpr size_t kMaxFeatures = 100;
 inline constexpr size_t kMaxFeatureNameBytes = 255;
 inline constexpr size_t kMaxRackBytes = 1'024;
+// The largest number of client quotas and SCRAM credentials that the metadata may hold together. ACLs and
+// delegation tokens that Apache Kafka has stored count too.
+inline constexpr size_t kMaxSecurityRecords = 20'000;
+// The largest size of a user name, a client id or a salt in a quota or a credential.
+inline constexpr size_t kMaxSecurityFieldBytes = 1'024;
 
 // Estimates the work that a request causes. The controller refuses the request if the result exceeds
 // kMaxRequestElements. The result is the number of array elements at all levels, such as topics, partitions,
-// replicas and settings, with two adjustments. A setting counts once more for every 32 bytes of its value,
-// and ten partitions of a ListPartitionReassignments request count as one element.
+// replicas and settings, with three adjustments. A setting counts once more for every 32 bytes of its value.
+// Ten partitions of a ListPartitionReassignments request count as one element. A change to a quota or a
+// credential counts as so many elements that a request cannot hold more than kMaxRecordsPerRequest changes.
+size_t CountElements(const kafka::AlterClientQuotasRequest& request);
 size_t CountElements(const kafka::AlterConfigsRequest& request);
 size_t CountElements(const kafka::AlterPartitionReassignmentsRequest& request);
+size_t CountElements(const kafka::AlterUserScramCredentialsRequest& request);
 size_t CountElements(const kafka::CreatePartitionsRequest& request);
 size_t CountElements(const kafka::CreateTopicsRequest& request);
 size_t CountElements(const kafka::DeleteTopicsRequest& request);
@@ -44,6 +52,9 @@ ApiError CheckLimits(const kafka::ControllerRegistrationRequest& request);
 
 // Returns Apache Kafka's error for a request that would produce too many records.
 ApiError TooManyRecords();
+
+// Returns the error for a new quota or credential that would exceed kMaxSecurityRecords.
+ApiError TooManySecurityRecords();
 
 // Returns `name`, shortened if it is longer than a valid topic name. Use it in an error message that is
 // repeated for every partition.

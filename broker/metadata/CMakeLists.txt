@@ -1,7 +1,7 @@
 dohle_library(broker_metadata
   SRCS batch_checks.cc control_history.cc control_records.cc delta.cc endpoint_of.cc format.cc image.cc image_writer.cc kraft_log.cc kraft_log_load.cc kraft_log_publish.cc
        kraft_log_snapshots.cc log_repair.cc log_replay.cc metadata_store.cc metadata_version.cc own_life.cc quorum_member_log.cc quorum_messages.cc quorum_peers.cc
-       quorum_server.cc quorum_server_voters.cc snapshot.cc topic_name.cc
+       quorum_server.cc quorum_server_voters.cc record_identity.cc snapshot.cc topic_name.cc
   LARGE_SRCS quorum_follower.cc quorum_member.cc
   DEPS broker_raft broker_storage kafka_client kafka env base)
 

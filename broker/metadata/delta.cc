@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "broker/metadata/record.h"
+#include "broker/metadata/record_identity.h"
 #include "broker/metadata/registration_fields.h"
 #include "broker/metadata/topic_name.h"
 
@@ -25,45 +26,6 @@ Replicas ToReplicas(const std::vector<int32_t>& ids) {
   replicas.reserve(ids.size());
   for (const int32_t id : ids) replicas.push_back(NodeId(id));
   return replicas;
-}
-
-// Names one of MetadataImage::others: parts can't run into each other.
-class Identity {
- public:
-  explicit Identity(int16_t type) : key_(fmt::format("{}:", type)) {}
-  Identity& Add(std::string_view part) {
-    key_ += fmt::format("{}:", part.size());
-    key_ += part;
-    return *this;
-  }
-  Identity& Add(int64_t part) { return Add(std::to_string(part)); }
-  std::string Take() { return std::move(key_); }
-
- private:
-  std::string key_;
-};
-
-std::string QuotaIdentity(const kafka::ClientQuotaRecord& record) {
-  std::map<std::string_view, std::optional<std::string_view>> entity;
-  for (const auto& part : record.entity) {
-    auto& name = entity[part.entity_type];
-    if (part.entity_name.has_value()) name = part.entity_name->view();
-  }
-  Identity identity(kafka::ClientQuotaRecord::kMetadataRecordType);
-  for (const auto& [type, name] : entity) {
-    identity.Add(type).Add(name.has_value() ? "=" : "default").Add(name.value_or(""));
-  }
-  return identity.Add(record.key).Take();
-}
-
-std::string ScramIdentity(std::string_view user, int8_t mechanism) {
-  return Identity(kafka::UserScramCredentialRecord::kMetadataRecordType).Add(user).Add(mechanism).Take();
-}
-std::string AclIdentity(const Uuid& id) {
-  return Identity(kafka::AccessControlEntryRecord::kMetadataRecordType).Add(ToString(id)).Take();
-}
-std::string TokenIdentity(std::string_view token_id) {
-  return Identity(kafka::DelegationTokenRecord::kMetadataRecordType).Add(token_id).Take();
 }
 
 }  // namespace
@@ -332,8 +294,7 @@ class RecordReplay {
     return Forget(TokenIdentity(record.token_id));
   }
   Status operator()(const kafka::ZkMigrationStateRecord&) {
-    return Keep(Identity(kafka::ZkMigrationStateRecord::kMetadataRecordType).Take(),
-                kafka::ZkMigrationStateRecord::kMetadataRecordType);
+    return Keep(ZkMigrationIdentity(), kafka::ZkMigrationStateRecord::kMetadataRecordType);
   }
 
   // ---- without content here: the replay of the log cares for transactions

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/server/controller_channel.h"
+#include "broker/server/large_requests.h"
 #include "broker/server/services.h"
 #include "lib/env/address_bytes.h"
 #include "lib/env/env.h"
@@ -94,7 +95,14 @@ env::Task<bool> MayAskAgain(RequestContext& context) {
 env::Task<std::optional<kafka::EncodedMessage>> ServeOnActiveController(
     RequestContext& context, std::string_view body, bool (*accept)(RequestContext&, std::string_view body),
     ServeFunction serve) {
-  if (!accept(context, body)) co_return std::nullopt;
+  bool accepted = false;
+  const auto check = [&] { accepted = accept(context, body); };
+  if (body.size() >= kMinLargeRequestBytes) {
+    co_await RunOnWorker(context, check);
+  } else {
+    check();
+  }
+  if (!accepted) co_return std::nullopt;
   context.tally_errors = true;  // MayAskAgain() looks for NOT_CONTROLLER among the errors.
   for (;;) {
     bool overloaded = false;

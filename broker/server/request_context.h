@@ -95,6 +95,7 @@ class RequestContext {
   [[nodiscard]] bool ChargeMemory(size_t bytes);
   // Releases everything that ChargeMemory() has charged.
   void ReleaseMemory();
+  size_t charged_bytes() const { return charged_bytes_; }
 
   // A handler sets this function while it waits in a long poll. The connection calls it to end the wait
   // early, for example because the client has disconnected. It must not resume the handler inline.

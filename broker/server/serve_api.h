@@ -77,12 +77,12 @@ env::Task<std::optional<kafka::EncodedMessage>> ServeApi(RequestContext& context
   typename Handler::Request request;
   // Produce and Fetch are large in ordinary traffic too, and they would only be delayed by a change of
   // thread.
-  const bool use_worker = kKey != kafka::ApiKey::kProduce && kKey != kafka::ApiKey::kFetch &&
-                          body.size() >= kMinLargeRequestBytes;
+  constexpr bool kMayUseWorker = kKey != kafka::ApiKey::kProduce && kKey != kafka::ApiKey::kFetch;
+  const bool large_request = kMayUseWorker && body.size() >= kMinLargeRequestBytes;
   Status decoded;
   size_t decoded_bytes = 0;
   const auto decode = [&] { decoded = DecodeRequest(body, context.api_version, &request, &decoded_bytes); };
-  if (use_worker) {
+  if (large_request) {
     co_await RunOnWorker(context, decode);
   } else {
     decode();
@@ -102,7 +102,7 @@ env::Task<std::optional<kafka::EncodedMessage>> ServeApi(RequestContext& context
     if (context.metrics != nullptr || context.tally_errors) TallyErrors(response, context.errors);
     if (!context.unanswered()) encoded = EncodeResponse(context, kKey, context.api_version, response);
   };
-  if (use_worker) {
+  if (large_request || (kMayUseWorker && context.charged_bytes() >= kMinLargeResponseBytes)) {
     co_await RunOnWorker(context, [&] {
       encode();
       // Freeing the elements takes about as long as encoding them.

@@ -5,7 +5,10 @@
 #include <variant>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "broker/metadata/image.h"
+#include "broker/server/request_context.h"
+#include "lib/env/task.h"
 #include "lib/kafka/messages/metadata_record.h"
 
 namespace dohle::server {
@@ -23,5 +26,11 @@ std::vector<Record> StoredRecords(const metadata::MetadataImage& image) {
   }
   return records;
 }
+
+// Calls `describe` with the current image, and keeps that image alive until the response has been encoded.
+// The call runs on a worker thread, because clients decide how many records there are. If memory is
+// exhausted, the function closes the connection instead.
+env::Task<void> DescribeStoredRecords(RequestContext& context,
+                                      absl::FunctionRef<void(const metadata::MetadataImage&)> describe);
 
 }  // namespace dohle::server

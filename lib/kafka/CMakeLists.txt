@@ -65,6 +65,10 @@ dohle_library(kafka
     compressor.cc group_partition.cc
   DEPS kafka_messages PkgConfig::LZ4 PkgConfig::ZSTD ZLIB::ZLIB ${SNAPPY_LIBRARY})
 
+dohle_library(kafka_scram PROFILE plain
+  SRCS scram.cc
+  DEPS OpenSSL::Crypto)
+
 # Prints messages and finds them by name (message_registry.h). Only tests and tools need this library.
 dohle_library(kafka_inspection PROFILE tool
   SRCS printer.cc ${inspection_sources}

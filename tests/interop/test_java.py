@@ -10,15 +10,13 @@ import pytest
 from harness import packages
 from harness.process import Child, Failure
 from harness.scenario import check
-from harness.unserved import MODERN_GROUPS, QUOTAS, SCRAM, TRANSACTIONS
+from harness.unserved import MODERN_GROUPS, TRANSACTIONS
 from interop import jvm
 
 # The scenarios that need a feature that Dohle does not have. They run only with `--broker apache`.
 APACHE_ONLY = {
     "admin/describe_producers": TRANSACTIONS,  # The wire suite covers DescribeProducers without transactions.
     "admin/transactions": TRANSACTIONS,
-    "admin/client_quotas": QUOTAS,
-    "admin/scram_credentials": SCRAM,
     "transactions/commit_and_abort": TRANSACTIONS,
     "transactions/offsets_are_part_of_it": TRANSACTIONS,
     "transactions/open_one_hides_what_follows": TRANSACTIONS,

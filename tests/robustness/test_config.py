@@ -310,8 +310,8 @@ def test_directories_and_settings_of_apache_kafka(new_node, tmp_path):
     equal(0, node.first_offset("prices"), "the first offset")
     equal(expected, describe(), "the quotas and credentials")
     contains(node.log_path.read_text(), "does not enforce them", "the log")
-    removal = node.ask("AlterClientQuotas", 1, entries=[{"entity": entity, "ops": [{"key": "producer_byte_rate", "remove": True}]}])
-    equal(INVALID_REQUEST, removal["entries"][0]["errorCode"], "the error of a removal that Dohle cannot store")
+    node.ask("AlterClientQuotas", 1, entries=[{"entity": entity, "ops": [{"key": "producer_byte_rate", "remove": True}]}])
+    equal([], describe()[0][0]["entries"], "the quotas after their removal")
 
 
 def test_controlled_shutdown_can_be_disabled(new_cluster):

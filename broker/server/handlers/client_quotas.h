@@ -1,8 +1,7 @@
 // Serves DescribeClientQuotas (key 48) and AlterClientQuotas (key 49) of KIP-546.
 //
-// Dohle does not enforce client quotas, so it refuses every change with INVALID_REQUEST and a message that
-// says so. Invalid requests get Apache Kafka's errors, and removing a quota that does not exist succeeds.
-// Quotas that an Apache Kafka controller has stored in the metadata are described.
+// Quotas are validated, stored in the metadata and described as in Apache Kafka, but Dohle does not enforce
+// them. StoredConfigMonitor logs a warning about that.
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,8 +1,7 @@
 // Serves DescribeUserScramCredentials (key 50) and AlterUserScramCredentials (key 51) of KIP-554.
 //
-// Dohle does not authenticate clients, so it refuses every change with UNSUPPORTED_SASL_MECHANISM and a
-// message that says so. Invalid requests get Apache Kafka's errors. Credentials that an Apache Kafka
-// controller has stored in the metadata are described, without their secrets.
+// Credentials are validated, stored in the metadata and described as in Apache Kafka, but Dohle does not
+// authenticate clients. StoredConfigMonitor logs a warning about that.
 #pragma once
 
 #include "lib/env/task.h"

@@ -34,14 +34,6 @@ ANSWERS = {
     ("produce_wrong_offset_deltas", "Produce"): (
         r'"errorCode": 0, "baseOffset": [02],', '"errorCode": 87, "baseOffset": -1,',
         "such a batch would give two records one offset, or one record none: every later reader of the log would have to bear it"),
-    ("alter_client_quotas_valid", "AlterClientQuotas"): (
-        r'"errorCode": 0, "errorMessage": null',
-        '"errorCode": 42, "errorMessage": "Dohle does not enforce client quotas, so they cannot be changed."',
-        "A stored quota would suggest a limit that Dohle does not enforce."),
-    ("scram_credential_valid", "AlterUserScramCredentials"): (
-        r'"errorCode": 0, "errorMessage": null',
-        '"errorCode": 33, "errorMessage": "Dohle does not support SCRAM authentication, so credentials cannot be changed."',
-        "A stored credential would suggest that Dohle authenticates its clients."),
 }
 
 _KEYS = {str(key) for key, _ in NOT_ANNOUNCED}

@@ -4,8 +4,6 @@ TRANSACTIONS = "transactions aren't served"
 MODERN_GROUPS = "the consumer protocol of KIP-848 isn't served"
 SHARE = "share groups (KIP-932) aren't served"
 STREAMS = "streams groups (KIP-1071) aren't served"
-QUOTAS = "Dohle refuses to store client quotas"
-SCRAM = "Dohle refuses to store SCRAM credentials"
 
 # APIs that Apache announces on its broker listener and this broker doesn't: (key, name) -> why. A request closes the connection.
 NOT_ANNOUNCED = {
