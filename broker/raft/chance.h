@@ -1,4 +1,5 @@
-// Chance out of a seed: the same seed draws the same. SplitMix64 (Steele, Lea, Flood 2014).
+// A deterministic pseudo-random number generator (SplitMix64; Steele, Lea and Flood 2014). The same seed
+// always produces the same sequence. The class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,7 @@ class Chance {
     z = (z ^ (z >> 27)) * 0x94D049BB133111EBull;
     return z ^ (z >> 31);
   }
-  // Uniform in [0, n); 0 if n isn't positive.
+  // Returns a uniformly distributed number in [0, n), or 0 if `n` is not positive.
   int64_t Below(int64_t n) { return n <= 1 ? 0 : static_cast<int64_t>(Next() % static_cast<uint64_t>(n)); }
 
  private:

@@ -6,12 +6,14 @@ namespace dohle::raft {
 
 FetchPosition CheckFetchPosition(const LogView& log, Offset offset, LeaderEpoch epoch) {
   const std::optional<OffsetAndEpoch> snapshot = log.LatestSnapshot();
-  // Whoever begins gets the snapshot rather than all the log, unless it is the one that was there before.
+  // A replica with an empty log gets the latest snapshot instead of the whole log. The bootstrap snapshot
+  // (offset 0, epoch 0) does not count, because it contains no replicated records.
   if (offset == Offset(0) && snapshot.has_value() && *snapshot != OffsetAndEpoch()) return {{}, snapshot};
   const Offset start = log.StartOffset();
   if (start == Offset(0) && offset == Offset(0)) return {};
-  // Also where the log begins before the snapshot, as it does after a restart: of epochs that ended there it
-  // tells nothing any more, and another history would pass for its own.
+  // This check is also needed if the log starts before the earliest snapshot, as it does after a restart. The
+  // log no longer knows the epochs that ended before that snapshot, so a diverged replica would pass as a
+  // prefix.
   if (const auto earliest = log.EarliestSnapshot(); earliest.has_value() && *earliest != OffsetAndEpoch()) {
     const LeaderEpoch known = earliest->epoch;
     if (offset < start || (offset == start && epoch != known) || epoch < known) return {{}, snapshot};

@@ -9,7 +9,8 @@ namespace {
 
 constexpr LeaderEpoch kOld{5}, kNew{6};
 
-// Its batches begin at 0 again, as after a restart; of epochs it knows only what follows its oldest snapshot.
+// A log whose start offset is 0 again, as after a restart. It only knows the epochs after its oldest
+// snapshot.
 class RestartedLog : public LogView {
  public:
   OffsetAndEpoch End() const override { return {Offset(40), kNew}; }
@@ -21,8 +22,8 @@ class RestartedLog : public LogView {
   }
 };
 
-// A former leader comes back after weeks with records that nobody else got.
-TEST(DivergenceTest, AnotherHistoryIsNoPrefixOfARestartedLog) {
+// A former leader returns after a long time with records that were never replicated.
+TEST(DivergenceTest, DetectsDivergenceBeforeEarliestSnapshot) {
   const RestartedLog log;
   EXPECT_EQ(CheckFetchPosition(log, Offset(15), kOld).snapshot, log.LatestSnapshot());
   const FetchPosition same = CheckFetchPosition(log, Offset(25), kNew);

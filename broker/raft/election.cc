@@ -38,8 +38,8 @@ bool GrantsVote(const Electorate& electorate, const VoteRequest& request, const 
     return up_to_date && electorate.role != Role::kLeader && electorate.role != Role::kResigned;
   }
   if (!may_vote) return false;
-  // A vote that was given is repeated, but only for a log as good as it was then: the candidate may have
-  // stopped in between and lost the end of it.
+  // A vote is granted again to the same candidate, but only if the candidate's log is still up to date. The
+  // candidate may have crashed since its first request and lost the end of its log.
   if (electorate.voted.has_value()) return up_to_date && IsVoteFor(*electorate.voted, request.candidate);
   return !electorate.leader_known && up_to_date;
 }

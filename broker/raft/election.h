@@ -1,4 +1,5 @@
-// The decisions of an election: who may be granted a vote (KIP-595, KIP-996), and how it stands. Pure.
+// The rules of a quorum election (KIP-595, and KIP-996 for pre-votes): when a replica grants a vote, and when
+// an election is won or lost. This code performs no I/O.
 #pragma once
 
 #include <cstdint>
@@ -12,31 +13,38 @@
 
 namespace dohle::raft {
 
+// The roles of a replica. raft.h describes each of them.
 enum class Role : uint8_t { kUnattached, kProspective, kCandidate, kLeader, kResigned, kFollower };
 
-// What the one who is asked knows, in the epoch of the request.
+// The state of the replica that is asked for its vote, in the epoch of the request.
 struct Electorate {
   Role role = Role::kUnattached;
   bool leader_known = false;
-  // Follower: nothing says yet that the leader isn't there any more.
+  // True if this replica is a follower that has fetched from its leader and has no sign that the leader is
+  // gone.
   bool leader_heard = false;
-  std::optional<ReplicaKey> voted;
+  std::optional<ReplicaKey> voted;  // The candidate that it already voted for in this epoch.
   OffsetAndEpoch log_end;
 };
 
+// Returns whether a replica in the state `electorate` grants the vote or pre-vote in `request`.
 bool GrantsVote(const Electorate& electorate, const VoteRequest& request, const RaftRules& rules);
 
-// Whether a log that ends at `log_end` holds all that one which ends at `other` holds, as far as committed.
+// Returns whether a log that ends at `log_end` is at least as up to date as a log that ends at `other`.
+// Epochs are compared first, then offsets (Raft, section 5.4.1).
 bool IsUpToDate(const OffsetAndEpoch& log_end, const OffsetAndEpoch& other);
 
-// The votes of one election, pre-vote or not.
+// Counts the votes of one election or pre-vote round. The class is not thread-safe.
 class Ballot {
  public:
+  // Starts a new round, in which `self` votes for itself.
   void Begin(NodeId self);
-  // The first answer of a voter counts; that there will be none is a refusal.
+  // Records the response of `voter`. Only the first response of each voter counts. The caller records a voter
+  // that will never respond as a rejection.
   void Record(NodeId voter, bool granted);
+  // Returns whether at least `needed` members of `voters` have granted their vote.
   bool IsWon(const VoterSet& voters, size_t needed) const;
-  // Even if all who haven't answered granted it.
+  // Returns whether `needed` votes are out of reach, even if all remaining voters grant their vote.
   bool IsLost(const VoterSet& voters, size_t needed) const;
   std::vector<NodeId> granting() const { return {granted_.begin(), granted_.end()}; }
 

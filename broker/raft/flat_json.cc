@@ -39,7 +39,7 @@ class Scanner {
     return std::nullopt;
   }
 
-  // A number, true, false or null, as it stands.
+  // Consumes a number, true, false or null, and returns its text without validating it.
   std::string Word() {
     SkipSpace();
     size_t n = 0;

@@ -1,6 +1,6 @@
-// The small JSON files of a log directory (`quorum-state`, `.kafka_cleanshutdown`): one object whose members
-// that matter are numbers and strings. Nested values are skipped; escapes in strings other than \" and \\ are
-// refused, since Kafka never writes them there.
+// A minimal parser for the small JSON files in a log directory (`quorum-state`, `.kafka_cleanshutdown`). Each
+// file is a single object, and only its numbers and strings are of interest. Nested values are skipped.
+// Escape sequences other than \" and \\ are rejected, because Kafka never writes them in these files.
 #pragma once
 
 #include <cstdint>
@@ -15,9 +15,10 @@ namespace dohle::raft {
 
 class FlatJson {
  public:
-  // kDataLoss if `text` isn't one JSON object.
+  // Parses `text`. Returns kDataLoss if it is not exactly one JSON object.
   static StatusOr<FlatJson> Parse(std::string_view text);
 
+  // Return the value of the member `name`, or nullopt if the member is missing or has another type.
   std::optional<int64_t> Int(std::string_view name) const;
   std::optional<std::string> String(std::string_view name) const;
 

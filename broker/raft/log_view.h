@@ -1,5 +1,5 @@
-// What the state machine has to know of the replicated log. The driver's log says it as of now; in tests a
-// vector does.
+// The read-only view of the replicated log that the Raft state machine needs. Every method must reflect the
+// current state of the log. The driver implements it on the metadata log, and tests implement it on a vector.
 #pragma once
 
 #include <optional>
@@ -11,15 +11,16 @@ namespace dohle::raft {
 class LogView {
  public:
   virtual ~LogView() = default;
-  // Where the log ends, and the epoch of the last record before (of the snapshot, if the log is empty).
+  // Returns the log end offset and the epoch of the last record. If the log is empty, the epoch is that of
+  // the snapshot.
   virtual OffsetAndEpoch End() const = 0;
   virtual Offset StartOffset() const = 0;
   virtual std::optional<OffsetAndEpoch> LatestSnapshot() const = 0;
-  // The oldest at or behind the log's start. Of what is older nobody may know any more which epochs there
-  // were.
+  // Returns the oldest snapshot that ends at or after the log start offset. The epochs of older records may
+  // no longer be known.
   virtual std::optional<OffsetAndEpoch> EarliestSnapshot() const = 0;
-  // The largest epoch not above the asked one, and where it ends (exclusive). {start, its epoch} if all
-  // epochs are larger.
+  // Returns the largest epoch that does not exceed `epoch`, with its exclusive end offset. If all records
+  // have a larger epoch, returns the log start offset and the epoch that precedes it.
   virtual OffsetAndEpoch EndOffsetForEpoch(LeaderEpoch epoch) const = 0;
 };
 

@@ -1,4 +1,4 @@
-// Inputs, timers and what is sent on their account.
+// The part of Raft::Machine that handles inputs and timers, and sends the requests that they trigger.
 #include "broker/raft/machine.h"
 
 #include <algorithm>
@@ -38,7 +38,7 @@ KnownLeader Raft::Machine::Known() const {
   if (leads() && !config_.local_endpoints.empty()) {
     return {leader_id(), election_.epoch, config_.local_endpoints};
   }
-  // A leader that is known to lead no more is recommended to nobody.
+  // Do not direct other nodes to a leader that is known to have resigned or died.
   if (leader_id() == kNoNode || (leader_lost_ && !leads())) return {kNoNode, election_.epoch, {}};
   if (!leads() && !leader_endpoints_.empty()) return {leader_id(), election_.epoch, leader_endpoints_};
   return {leader_id(), election_.epoch, EndpointsOf(leader_id())};
@@ -64,7 +64,8 @@ Effects Raft::Machine::Step(const Input& input, int64_t now_ms) {
   return Take();
 }
 
-// In the role that it had when it stopped; who led then leads no more (QuorumState.initialize).
+// Restores the role from the persisted election state, like Kafka's QuorumState.initialize(). A former leader
+// restarts as resigned.
 void Raft::Machine::Start() {
   reported_.second = election_.epoch;
   if (voters_.IsOnlyVoter(config_.local)) {
@@ -73,7 +74,7 @@ void Raft::Machine::Start() {
   }
   role_deadline_ms_ = now_ms_ + PromptDelayMs();
   if (election_.leader_id == config_.local.id) {
-    // Records of its epoch may have been lost with the process: it must not lead the epoch again.
+    // The restart may have lost records of this epoch, so this node must not lead the same epoch again.
     BecomeResigned({});
   } else if (knows_leader() && !EndpointsOf(election_.leader_id).empty()) {
     role_ = Role::kFollower;
@@ -82,8 +83,9 @@ void Raft::Machine::Start() {
     own_change_ms_ = role_deadline_ms_;
     ReportLeader();
   }
-  // Otherwise unattached, also if it was a candidate: what it asked votes for may be lost. It soon asks who
-  // would vote for it, which as well is the quickest way to hear who leads.
+  // In all other cases the node stays unattached. That includes a former candidate, which may have lost
+  // records that it advertised in its vote requests. The node soon starts a pre-vote round, which is also the
+  // fastest way to discover the leader.
 }
 
 void Raft::Machine::OnTimePassed() {
@@ -93,7 +95,7 @@ void Raft::Machine::OnTimePassed() {
     case Role::kProspective:
       return LosePreVote();
     case Role::kResigned:
-      // The epoch has to change, so that nobody takes this node for its leader any more.
+      // Move to the next epoch, so that other nodes stop regarding this node as their leader.
       if (election_.epoch < kLastEpoch) return BecomeUnattached(election_.epoch + 1, kNoNode);
       role_deadline_ms_ = INT64_MAX;
       return;
@@ -142,7 +144,7 @@ void Raft::Machine::On(const Truncated& truncated) {
   const Offset end = truncated.log_end.offset;
   flushed_ = std::min(flushed_, end);
   if (snapshot_end_ == kNoOffset || end < snapshot_end_) return;
-  // All of a snapshot is committed.
+  // A snapshot contains only committed records.
   flushed_ = std::max(flushed_, snapshot_end_);
   AdvanceTo(snapshot_end_);
   snapshot_end_ = kNoOffset;
@@ -189,7 +191,7 @@ void Raft::Machine::On(const PeerGone& gone) {
       if (election_.leader_id == gone.id) LeaderLost();
       return;
     case Role::kUnattached:
-      // The candidate that got the vote won't lead.
+      // If the leader or the candidate that this node voted for is dead, waiting for it is pointless.
       if (election_.leader_id == gone.id || (election_.voted.has_value() && election_.voted->id == gone.id)) {
         leader_lost_ = true;
         if (may_elect()) role_deadline_ms_ = std::min(role_deadline_ms_, now_ms_ + PromptDelayMs());
@@ -211,7 +213,7 @@ void Raft::Machine::On(const PeerGone& gone) {
 
 void Raft::Machine::On(const StepDown& /*step_down*/) {
   if (!leads()) return;
-  // Where nobody can write, the lead would go round as fast as the network is.
+  // If no voter can write, leadership would rotate as fast as the network allows without this delay.
   stands_again_ms_ = now_ms_ + config_.election_timeout_ms;
   BecomeResigned(leading_->replicas.Successors(voters_));
 }

@@ -1,6 +1,12 @@
-// What is behind Raft: the state of one replica of the quorum and the transitions between its roles. Private
-// to this folder. By file: machine.cc input and timers, machine_roles.cc transitions, machine_requests.cc
-// what others ask, machine_answers.cc what they answer, machine_voters.cc changes of voters.
+// The implementation of Raft: the state of one replica of the quorum, and the transitions between its roles.
+// This header is private to this directory. raft.h documents the public methods.
+//
+// The methods are spread over these files:
+//   machine.cc           inputs and timers
+//   machine_roles.cc     transitions between roles
+//   machine_requests.cc  requests from other nodes
+//   machine_answers.cc   responses from other nodes
+//   machine_voters.cc    changes of the voter set
 #pragma once
 
 #include <map>
@@ -44,36 +50,44 @@ class Raft::Machine {
   std::vector<ReplicaProgress> DescribeObservers(int64_t now_ms) const;
 
  private:
+  // The state that exists only while this node is the leader.
   struct Leading {
     Offset epoch_start;
     Replicas replicas;
-    int64_t begin_quorum_ms = 0;  // when silent voters are told again who leads
-    // A record of this epoch is committed, and with it all before; nothing is told of the high watermark
-    // earlier, since an older leader may have told a larger one.
+    // The next time at which BeginQuorumEpoch is resent to voters that have not fetched recently.
+    int64_t begin_quorum_ms = 0;
+    // True once a record of this epoch is committed, which also commits all earlier records. Until then the
+    // high watermark is not reported, because an earlier leader may have reported a larger one.
     bool established = false;
-    // With kraft.version 0: what each voter has told of itself. Its directory is zero until it has.
+    // With kraft.version 0, the details that each voter has reported with UpdateRaftVoter. A voter's
+    // directory id is zero until the voter has reported.
     VoterSet told;
   };
-  // A request that has to reach a voter: Vote, BeginQuorumEpoch or EndQuorumEpoch, as the role says.
+  // The retry state of a request that must reach a voter. The current role determines whether the request is
+  // Vote, BeginQuorumEpoch or EndQuorumEpoch.
   struct Unanswered {
     int failures = 0;
-    int64_t due_ms = 0;  // INT64_MAX: under way
+    int64_t due_ms = 0;  // The time of the next attempt, or INT64_MAX while the request is in flight.
   };
+  // A change of the voter set that is not committed yet.
   struct PendingChange {
-    Offset offset = kNoOffset;  // of the record; not known until the driver has appended it
+    Offset offset = kNoOffset;  // The offset of the record. It is unknown until the driver appends it.
     int64_t deadline_ms = 0;
   };
 
+  // Returns the effects that have accumulated, and clears them.
   Effects Take() { return std::exchange(effects_, {}); }
   bool leads() const { return role_ == Role::kLeader; }
   bool knows_leader() const { return election_.leader_id != kNoNode; }
   bool may_elect() const { return (is_voter() || asked_as_voter_) && !stopping_; }
+  // Returns the number of voters that must agree to elect a leader or to commit a record.
   size_t needed() const;
   OffsetAndEpoch log_end() const { return config_.log->End(); }
+  // Returns the leader and epoch that this node reports to other nodes.
   KnownLeader Known() const;
   const std::vector<VoterEndpoint>& EndpointsOf(NodeId id) const;
 
-  // ---- inputs (machine.cc)
+  // ---- Inputs and timers (machine.cc)
   void Start();
   void OnTimePassed();
   void OnLeaderTime();
@@ -89,7 +103,7 @@ class Raft::Machine {
   void Send(const ReplicaKey& to);
   void SendToAll();
 
-  // ---- transitions (machine_roles.cc)
+  // ---- Transitions between roles (machine_roles.cc)
   void BecomeUnattached(LeaderEpoch epoch, NodeId leader);
   void BecomeFollower(const KnownLeader& leader);
   void BecomeProspective();
@@ -98,11 +112,14 @@ class Raft::Machine {
   void BecomeResigned(std::vector<ReplicaKey> successors);
   VoterSet AsTold() const;
   void LeaveLeading();
+  // Moves on to the next role if the current election or pre-vote round is won or lost.
   void GoOnIfDecided();
   void LosePreVote();
   void LeaderLost();
+  // Replaces the election state, and emits PersistElection if it changed.
   void AdoptElection(ElectionState election);
   void ReportLeader();
+  // Raises the high watermark to `offset`. A lower offset is ignored.
   void AdvanceTo(Offset offset);
   void UpdateLeaderHighWatermark();
   void UpdateFollowerHighWatermark();
@@ -111,12 +128,12 @@ class Raft::Machine {
   int64_t PromptDelayMs();
   int64_t BackoffMs();
 
-  // ---- requests (machine_requests.cc)
+  // ---- Requests from other nodes (machine_requests.cc)
   RaftError CheckLeaderOnly(LeaderEpoch current_leader_epoch) const;
   bool IsMeantForUs(const std::optional<ReplicaKey>& voter) const;
   void HeardFrom(NodeId id);
   bool Learn(const KnownLeader& leader);
-  // Returns whether this node leads, or has led or fetched from a leader within the fetch timeout.
+  // Returns whether this node is the leader, or was the leader or fetched from one within the fetch timeout.
   bool HasRecentLeader() const;
   // Returns whether a request names this node with its directory id, which senders learn from a voter set.
   bool NamesOwnDirectory(const std::optional<ReplicaKey>& voter) const;
@@ -126,11 +143,13 @@ class Raft::Machine {
   RaftError LearnFromRequest(KnownLeader leader, const std::optional<ReplicaKey>& voter);
   VoteResponse DecideVote(const VoteRequest& request);
   void VoteFor(const ReplicaKey& candidate);
+  // Schedules an election if this node is not a voter, but has rejected a candidate with an older log that
+  // regards it as one. See `asked_as_voter_`.
   void StandIfNeeded(const VoteRequest& refused);
 
-  // ---- answers (machine_answers.cc)
-  // Whether the answer still matters to the one who asked: false if it is of another epoch, has changed ours
-  // or is an error.
+  // ---- Responses from other nodes (machine_answers.cc)
+  // Applies the leader and epoch that every response carries, and returns whether the caller should process
+  // the rest of the response. Returns false if the response is an error or belongs to another epoch.
   bool Consider(NodeId from, RaftError error, const KnownLeader& leader);
   void On(const VoteAnswered& answered);
   void On(const BeginQuorumEpochAnswered& answered);
@@ -139,7 +158,7 @@ class Raft::Machine {
   void On(const FetchSnapshotAnswered& answered);
   void LeaderAlive();
 
-  // ---- voters (machine_voters.cc)
+  // ---- Changes of the voter set (machine_voters.cc)
   RaftError CheckVoterChange();
   bool Supports(const Voter& voter) const;
   Answered<RaftError> NoteStaticVoter(const Voter& voter);
@@ -151,40 +170,48 @@ class Raft::Machine {
   RaftConfig config_;
   VoterSet voters_;
   bool voters_in_log_;
-  Offset voters_offset_ = kNoOffset;  // of the record that says so, if it isn't committed for certain
+  // The offset of the record that holds `voters_`, or kNoOffset if that record is certainly committed.
+  Offset voters_offset_ = kNoOffset;
 
   Role role_ = Role::kUnattached;
   ElectionState election_;
   std::vector<VoterEndpoint> leader_endpoints_;
-  // The end of the role's patience: election time-out, fetch time-out.
+  // The time at which the election timeout or fetch timeout of the current role expires.
   int64_t role_deadline_ms_ = INT64_MAX;
-  int attempts_ = 0;  // elections lost since a leader was followed
-  // Whoever led is known to lead no more, so the next leader needn't wait for time-outs.
+  int attempts_ = 0;  // The number of elections lost since this node last had a leader.
+  // True if the last leader is known to have resigned or died, so that an election need not wait for a
+  // timeout.
   bool leader_lost_ = false;
-  bool leader_heard_ = false;   // follower: a fetch has succeeded
-  bool ask_bootstrap_ = false;  // follower: fetch from somebody else, to learn who leads
-  // Follower: when it asks for what is about itself again, and whose leader has taken it.
+  // True if this node is a follower and a fetch from its leader has succeeded.
+  bool leader_heard_ = false;
+  // True if this follower should fetch from a bootstrap server to discover the current leader.
+  bool ask_bootstrap_ = false;
+  // The earliest time at which TakeOwnChange() returns the next request.
   int64_t own_change_ms_ = 0;
-  LeaderEpoch taken_by_ = kNoLeaderEpoch;
+  LeaderEpoch taken_by_ = kNoLeaderEpoch;  // The epoch whose leader accepted this node's UpdateRaftVoter.
   bool stopping_ = false;
-  // It led and couldn't write: whoever else may be able to has a turn before it stands again.
+  // After a StepDown, this node starts no election before this time. That gives voters that can still write a
+  // chance to become the leader.
   int64_t stands_again_ms_ = 0;
-  // By its own log it is no voter any more, but others, who don't have that record, can't elect anybody
-  // without it, as its log is ahead of theirs: it stands itself (Ongaro's dissertation, section 4.2.2).
+  // True if this node must run for election although its own log says that it was removed from the voter set.
+  // Voters that lack the removal record need this node's vote, but cannot get it, because its log is ahead of
+  // theirs (Ongaro's dissertation, section 4.2.2).
   bool asked_as_voter_ = false;
   std::optional<int64_t> leader_contact_ms_;  // The last time that this node led or heard from a leader.
   EpochLimit epoch_limit_;
-  std::set<NodeId> gone_;  // processes that are known to be dead
+  std::set<NodeId> gone_;  // The nodes whose processes are known to be dead.
   Ballot ballot_;
   std::map<NodeId, Unanswered> unanswered_;
-  std::vector<ReplicaKey> successors_;  // resigned: who should lead next
+  std::vector<ReplicaKey> successors_;  // The preferred next leaders, after this node has resigned.
   std::optional<Leading> leading_;
   std::optional<PendingChange> change_;
 
   Offset flushed_{0};
   Offset high_watermark_ = kNoOffset;
-  Offset leader_high_watermark_ = kNoOffset;  // as the leader that is followed told it
-  Offset snapshot_end_ = kNoOffset;           // of the snapshot that is being fetched
+  // The high watermark that the current leader has reported to this follower.
+  Offset leader_high_watermark_ = kNoOffset;
+  Offset snapshot_end_ = kNoOffset;  // The end offset of the snapshot that is being fetched.
+  // The leader and epoch that the driver was last notified of.
   std::pair<NodeId, LeaderEpoch> reported_{kNoNode, LeaderEpoch(0)};
 
   Chance chance_;

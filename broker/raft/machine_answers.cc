@@ -1,4 +1,4 @@
-// What others answer.
+// The part of Raft::Machine that handles responses from other nodes.
 #include <algorithm>
 
 #include "broker/raft/divergence.h"
@@ -26,10 +26,10 @@ bool Raft::Machine::Consider(NodeId from, RaftError error, const KnownLeader& le
     const bool followed = role_ == Role::kFollower && leader.epoch == election_.epoch &&
                           from == election_.leader_id && error == RaftError::kNotLeaderOrFollower;
     if (followed) {
-      // It led this epoch and says that it doesn't: it has resigned, or was started again.
+      // The leader of this epoch denies being the leader, so it has resigned or restarted.
       if (!leader_lost_) LeaderLost();
     } else if (Learn(leader) && leader.id != kNoNode && !leader_lost_) {
-      ask_bootstrap_ = false;  // it was asked
+      ask_bootstrap_ = false;  // A bootstrap server has named the leader.
     }
     return false;
   }
@@ -46,17 +46,17 @@ void Raft::Machine::On(const VoteAnswered& answered) {
   };
   const RaftError error = answered.response.error;
   if (error == RaftError::kUnsupportedVersion) {
-    // A voter before KIP-996; Kafka goes on without pre-votes then.
+    // The voter does not support pre-votes (KIP-996). Like Kafka, skip them and start the real election.
     HeardFrom(answered.from.id);
     if (asked.pre_vote && still_asking()) BecomeCandidate();
     return;
   }
   const bool fine = Consider(answered.from.id, error, answered.response.leader);
   const bool granted = fine && answered.response.granted;
-  // A leader refuses; one that has resigned and still names itself, as Kafka's do, doesn't.
+  // An active leader rejects the vote. A resigned Kafka leader also names itself, but grants the vote.
   if (fine && !granted && answered.from.id == answered.response.leader.id) LeaderAlive();
   if (!still_asking() || (!fine && error != RaftError::kInvalidVoterKey)) {
-    // It isn't the one that the voters' record means, or couldn't say: perhaps later.
+    // The response is neither a vote nor a rejection. Retry later if this round is still in progress.
     if (still_asking()) On(RequestFailed{answered.from.id});
     return;
   }
@@ -69,7 +69,7 @@ void Raft::Machine::On(const BeginQuorumEpochAnswered& answered) {
   const RaftError error = answered.response.error;
   const bool fine = Consider(answered.from.id, error, answered.response.leader);
   if (!leads()) return;
-  // A directory that isn't the voter's won't become it by asking again at once: the timer does.
+  // An immediate retry cannot fix a wrong directory id or version. OnLeaderTime() resends the request later.
   if (fine || error == RaftError::kInvalidVoterKey || error == RaftError::kUnsupportedVersion) {
     unanswered_.erase(answered.from.id);
   } else {
@@ -79,14 +79,14 @@ void Raft::Machine::On(const BeginQuorumEpochAnswered& answered) {
 
 void Raft::Machine::On(const EndQuorumEpochAnswered& answered) {
   (void)Consider(answered.from.id, answered.response.error, answered.response.leader);
-  // Whatever it says, it has been told.
+  // Any response shows that the voter received the request, so there is no need to retry.
   if (role_ == Role::kResigned) unanswered_.erase(answered.from.id);
 }
 
 void Raft::Machine::On(const FetchAnswered& answered) {
   const FetchResponse& response = answered.response;
   if (!Consider(answered.from, response.error, response.leader)) return;
-  // Only the leader answers without an error, but a node that didn't know may have heard of it just now.
+  // Only the leader responds without an error, but Consider() may have left this node in another role.
   if (role_ != Role::kFollower || response.leader.id != election_.leader_id) return;
   const std::optional<OffsetAndEpoch> snapshot = config_.log->LatestSnapshot();
   const Offset committed = std::max(high_watermark_, snapshot.has_value() ? snapshot->offset : Offset(0));
@@ -98,10 +98,11 @@ void Raft::Machine::On(const FetchAnswered& answered) {
     effects_.push_back(raft::FetchSnapshot{*response.snapshot});
   } else if (response.diverging.has_value()) {
     const Offset offset = TruncationOffset(*config_.log, *response.diverging);
-    // An epoch that was begun here as leader, and whose records the power took, goes, too.
+    // Truncation may also remove an empty epoch. This node can have one if it became the leader and then lost
+    // the records of that epoch in a power failure.
     const OffsetAndEpoch end = log_end();
     const bool cuts = offset < end.offset || (offset == end.offset && response.diverging->epoch < end.epoch);
-    // What is committed isn't cut, whoever says so; such a leader isn't followed for long.
+    // Never truncate committed records. The fetch timeout is not reset, so such a leader is soon abandoned.
     if (offset < committed || !cuts) return;
     leader_high_watermark_ = kNoOffset;
     effects_.push_back(TruncateTo{offset});

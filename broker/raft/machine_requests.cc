@@ -1,4 +1,4 @@
-// What others ask.
+// The part of Raft::Machine that handles requests from other nodes.
 #include <algorithm>
 
 #include "broker/raft/divergence.h"
@@ -47,12 +47,13 @@ RaftError Raft::Machine::LearnFromRequest(KnownLeader leader, const std::optiona
   return Learn(leader) ? RaftError::kNone : RaftError::kInvalidRequest;
 }
 
-// False if it can't be true: an epoch has one leader.
+// Updates the epoch and role from the leader that another node reported. Returns false if the report
+// contradicts what this node knows, because an epoch has at most one leader.
 bool Raft::Machine::Learn(const KnownLeader& leader) {
   if (leader.epoch < election_.epoch) return true;
   if (leader.id == config_.local.id) {
     if (leader.epoch == election_.epoch) return leads();
-    // It once led an epoch that it has forgotten. It must neither lead it again nor vote in it.
+    // This node led that epoch but has lost its record of it. It must neither lead nor vote in it again.
     BecomeUnattached(leader.epoch, kNoNode);
     AdoptElection({leader.epoch, kNoNode, config_.local});
     return true;
@@ -129,13 +130,14 @@ void Raft::Machine::StandIfNeeded(const VoteRequest& refused) {
 }
 
 void Raft::Machine::VoteFor(const ReplicaKey& candidate) {
-  // The candidate has as good a chance as this voter: let it have its time.
+  // Restart the election timer, so that this node does not compete with the candidate that it supports.
   role_ = Role::kUnattached;
   unanswered_.clear();
   role_deadline_ms_ = may_elect() ? now_ms_ + RandomElectionTimeoutMs() : INT64_MAX;
   election_.voted = candidate;
   if (!config_.rules.persist_votes) return;
-  // Epoch and vote at one go, if the epoch is new as well: the disk is what an election waits for.
+  // If the epoch is also new, persist the epoch and the vote in one write. Disk syncs dominate the duration
+  // of an election.
   for (Effect& effect : effects_) {
     if (auto* persist = std::get_if<PersistElection>(&effect); persist != nullptr) {
       persist->state = election_;
@@ -158,7 +160,7 @@ Answered<QuorumEpochResponse> Raft::Machine::BeginQuorumEpoch(const BeginQuorumE
   return {std::move(response), Take()};
 }
 
-// The leader of this epoch says itself that it is there: whatever made it look lost is over.
+// Handles a message from the leader of this epoch itself, which disproves any earlier sign that it was gone.
 void Raft::Machine::LeaderAlive() {
   if (role_ == Role::kProspective && knows_leader()) {
     return BecomeFollower({election_.leader_id, election_.epoch, leader_endpoints_});
@@ -184,7 +186,8 @@ Answered<QuorumEpochResponse> Raft::Machine::EndQuorumEpoch(const EndQuorumEpoch
       ++position;
     }
     LeaderLost();
-    // The best successor at once, the others the later the less they have (Kafka's strict exponential).
+    // The preferred successor starts an election immediately. The others wait longer the further down the
+    // list they are, as with Kafka's strict exponential backoff.
     const size_t count = request.preferred_successors.size();
     int64_t delay_ms = 0;
     if (position > 0) {
@@ -226,12 +229,12 @@ Answered<FetchDecision> Raft::Machine::Fetch(const FetchRequest& request, int64_
     if (!position.diverging.has_value() && !position.snapshot.has_value()) {
       leading_->replicas.Fetched(voters_, request.replica, request.fetch_offset, log_end().offset, now_ms);
       CorrectStaticDirectory(request.replica);
-      unanswered_.erase(request.replica.id);  // it knows who leads
+      unanswered_.erase(request.replica.id);  // The replica knows its leader and needs no BeginQuorumEpoch.
       UpdateLeaderHighWatermark();
     }
     decision.diverging = position.diverging;
     decision.snapshot = position.snapshot;
-    // Counting it may have committed that this node leads no more.
+    // This fetch may have committed the leader's own removal from the voter set, which makes it resign.
     if (leads() && leading_->established) decision.high_watermark = high_watermark_;
     if (!leads()) decision = {RaftError::kNotLeaderOrFollower, {}, kNoOffset, {}, {}};
   }

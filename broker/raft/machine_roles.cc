@@ -1,4 +1,5 @@
-// The transitions between the roles. Each leaves nothing behind of the role before.
+// The part of Raft::Machine that performs the transitions between roles. Each transition clears the state of
+// the previous role.
 #include <algorithm>
 
 #include "broker/raft/machine.h"
@@ -17,13 +18,14 @@ int64_t Raft::Machine::RandomElectionTimeoutMs() {
   return config_.election_timeout_ms + chance_.Below(config_.election_timeout_ms);
 }
 
-// About what an exchange with a neighbour and a write take.
+// Returns the approximate duration of one network round trip and one disk write.
 int64_t Raft::Machine::stagger_ms() const {
   return std::max<int64_t>(config_.election_timeout_ms / kStaggersInElectionTimeout, 1);
 }
 
-// How long to wait for an election when it is known that nobody leads. All voters come to know it at about
-// the same time: each has a turn of its own, so that the first has won before the next begins.
+// Returns the delay before an election when the leader is known to be gone. All voters learn this at about
+// the same time. Each voter therefore gets its own time slot, so that the first can win before the next
+// starts.
 int64_t Raft::Machine::PromptDelayMs() {
   int64_t turn = 0;
   for (const Voter& voter : voters_.voters) {
@@ -52,7 +54,7 @@ void Raft::Machine::ReportLeader() {
   reported_ = now;
 }
 
-// Nothing remains of what belongs to a role.
+// Clears all state that belongs to the current role, whether or not that role is the leader.
 void Raft::Machine::LeaveLeading() {
   unanswered_.clear();
   snapshot_end_ = kNoOffset;
@@ -83,10 +85,10 @@ void Raft::Machine::BecomeUnattached(LeaderEpoch epoch, NodeId leader) {
 void Raft::Machine::BecomeFollower(const KnownLeader& leader) {
   const std::vector<VoterEndpoint> endpoints =
       leader.endpoints.empty() ? EndpointsOf(leader.id) : leader.endpoints;
-  // Without knowing where the leader is it can't be followed; bootstrap servers may know.
+  // A node cannot follow a leader without its address. It stays unattached and asks the bootstrap servers.
   if (endpoints.empty()) return BecomeUnattached(leader.epoch, leader.id);
   const bool same_epoch = leader.epoch == election_.epoch;
-  // A leader takes no changes before a majority has fetched from it.
+  // A new leader rejects voter changes until a majority has fetched from it, so delay the first request.
   if (!same_epoch || election_.leader_id == kNoNode) own_change_ms_ = now_ms_ + config_.fetch_timeout_ms;
   LeaveLeading();
   role_ = Role::kFollower;
@@ -97,13 +99,13 @@ void Raft::Machine::BecomeFollower(const KnownLeader& leader) {
   AdoptElection({leader.epoch, leader.id, same_epoch ? election_.voted : std::nullopt});
   ReportLeader();
   if (!same_epoch) {
-    gone_.erase(leader.id);  // it was there later than what is known
+    gone_.erase(leader.id);  // The node was elected in a newer epoch, so it has restarted.
   } else if (gone_.contains(leader.id)) {
-    LeaderLost();  // somebody says so who hasn't noticed yet
+    LeaderLost();  // The sender has not yet noticed that this leader is dead.
   }
 }
 
-// A follower knows that its leader leads no more.
+// Handles a follower's discovery that its leader has resigned or died, by bringing the next election forward.
 void Raft::Machine::LeaderLost() {
   leader_lost_ = true;
   leader_heard_ = false;
@@ -116,10 +118,10 @@ void Raft::Machine::LeaderLost() {
 void Raft::Machine::BecomeProspective() {
   DOHLE_CHECK(may_elect() && !leads());
   LeaveLeading();
-  // The epoch and what is persisted stay: a pre-vote binds nobody.
+  // A pre-vote is not binding, so the epoch and the persisted state do not change.
   role_ = Role::kProspective;
   ballot_.Begin(config_.local.id);
-  // One who knows that nobody leads tries again soon; until then it fetches from nobody.
+  // A prospective node does not fetch. If there is no leader, use a short timeout so that it retries soon.
   role_deadline_ms_ = now_ms_ + (leader_lost_ || !knows_leader()
                                      ? config_.election_timeout_ms / kProbesInElectionTimeout + stagger_ms()
                                      : RandomElectionTimeoutMs());
@@ -165,7 +167,7 @@ void Raft::Machine::GoOnIfDecided() {
   role_deadline_ms_ = std::min(role_deadline_ms_, now_ms_ + BackoffMs());
 }
 
-// What a leader of static voters knows at first: of itself.
+// Returns the initial view that a new leader has of a static voter set. It knows only its own directory id.
 VoterSet Raft::Machine::AsTold() const {
   VoterSet told = voters_;
   for (Voter& voter : told.voters) {
@@ -185,7 +187,7 @@ void Raft::Machine::BecomeLeader() {
   AdoptElection({election_.epoch, config_.local.id, std::nullopt});
   reported_ = {config_.local.id, election_.epoch};
   effects_.push_back(raft::BecomeLeader{election_.epoch});
-  // One and a half fetch time-outs, as Kafka, to allow for slow networks and disks.
+  // Like Kafka, use 1.5 times the fetch timeout to allow for slow networks and disks.
   const int64_t majority_timeout_ms = config_.fetch_timeout_ms + config_.fetch_timeout_ms / 2;
   leading_.emplace(Leading{log_end().offset,
                            Replicas(config_.local, majority_timeout_ms, now_ms_),
@@ -234,7 +236,8 @@ void Raft::Machine::UpdateLeaderHighWatermark() {
   const Offset end = log_end().offset;
   const Offset own = config_.rules.count_own_flushed_only ? std::min(flushed_, end) : end;
   const Offset replicated = leading.replicas.ReplicatedTo(voters_, needed(), own);
-  // A leader counts replicas only for records of its own epoch (Raft, section 5.4.2).
+  // Only a record of the leader's own epoch may be committed by counting replicas (Raft, section 5.4.2). A
+  // record of an older epoch can still be overwritten by a later leader, even if a majority has stored it.
   if (replicated <= leading.epoch_start && config_.rules.commit_own_epoch) return;
   if (replicated <= Offset(0)) return;
   leading.established = true;

@@ -1,18 +1,20 @@
-// Changes of voters (KIP-853): the newest voters count as soon as their record is in the log, and the next
-// change waits until that record is committed.
+// The part of Raft::Machine that changes the voter set (KIP-853). A new voter set takes effect as soon as its
+// record is in the log. The next change must wait until that record is committed, which guarantees that the
+// majorities of consecutive voter sets overlap.
 #include <algorithm>
 
 #include "broker/raft/machine.h"
 
 namespace dohle::raft {
 
-// As Kafka's AddVoterHandler, RemoveVoterHandler and UpdateVoterHandler, in their order.
+// Performs the same checks, in the same order, as Kafka's AddVoterHandler, RemoveVoterHandler and
+// UpdateVoterHandler.
 RaftError Raft::Machine::CheckVoterChange() {
   if (!leads()) return RaftError::kNotLeaderOrFollower;
   const bool one_at_a_time = config_.rules.one_change_at_a_time;
   if (change_.has_value() && now_ms_ >= change_->deadline_ms) EndChange(RaftError::kRequestTimedOut);
   if (change_.has_value() && one_at_a_time) return RaftError::kRequestTimedOut;
-  // Before that, an older leader's change may be in the log of others.
+  // Until this epoch has a committed record, other logs may hold an uncommitted change of an earlier leader.
   if (!leading_->established && one_at_a_time) return RaftError::kRequestTimedOut;
   if (voters_offset_ >= high_watermark_ && voters_offset_ != kNoOffset && one_at_a_time) {
     return RaftError::kRequestTimedOut;
@@ -40,7 +42,7 @@ Answered<RaftError> Raft::Machine::AddVoter(const Voter& voter, int64_t now_ms) 
   if (voter.key.directory_id.is_zero() || voter.endpoints.empty() || !Supports(voter)) {
     return {RaftError::kInvalidRequest, Take()};
   }
-  // A voter that is behind would hold up all commits until it isn't.
+  // A new voter that lags behind could block all commits until it has caught up.
   if (!leading_->replicas.IsCaughtUpObserver(voters_, voter.key, now_ms)) {
     return {RaftError::kRequestTimedOut, Take()};
   }
@@ -56,7 +58,7 @@ Answered<RaftError> Raft::Machine::RemoveVoter(const ReplicaKey& voter, int64_t 
   VoterSet changed = voters_;
   const size_t removed = std::erase_if(changed.voters, [&](const Voter& v) { return v.key == voter; });
   if (removed == 0) return {RaftError::kVoterNotFound, Take()};
-  // Nobody could ever elect a leader again.
+  // An empty voter set could never elect a leader again.
   if (changed.voters.empty()) return {RaftError::kInvalidRequest, Take()};
   return Change(std::move(changed));
 }
@@ -76,7 +78,8 @@ Answered<RaftError> Raft::Machine::UpdateVoter(const Voter& voter, int64_t now_m
   return Change(std::move(changed));
 }
 
-// Static voters tell each leader of themselves (KAFKA-16538); nothing can be written of it yet.
+// Static voters report their details to each new leader (KAFKA-16538). The leader keeps them in memory,
+// because the log cannot hold a voter set before kraft.version 1.
 Answered<RaftError> Raft::Machine::NoteStaticVoter(const Voter& voter) {
   std::vector<Voter>& told = leading_->told.voters;
   const auto found =
@@ -149,7 +152,7 @@ void Raft::Machine::OnCommitted() {
   if (change_.has_value() && change_->offset != kNoOffset && high_watermark_ > change_->offset) {
     EndChange(RaftError::kNone);
   }
-  // Removed, and a majority without this node knows it.
+  // A leader that removed itself resigns once the new voter set has committed the removal.
   const bool committed = voters_offset_ == kNoOffset || high_watermark_ > voters_offset_;
   const bool removed = !is_voter() && leading_->established && committed;
   if (removed && leads()) BecomeResigned(leading_->replicas.Successors(voters_));

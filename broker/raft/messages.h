@@ -1,5 +1,5 @@
-// What members of the quorum say to each other (KIP-595, KIP-853, KIP-996), as plain values: the driver
-// translates from and to the wire, checks the cluster's id, and fills in names of topic and partition.
+// The requests and responses of the quorum protocol (KIP-595, KIP-853, KIP-996) as plain values. The driver
+// converts them to and from the wire format, checks the cluster id, and fills in the topic and partition.
 #pragma once
 
 #include <optional>
@@ -9,7 +9,7 @@
 
 namespace dohle::raft {
 
-// Kafka's error of the same name is the answer on the wire.
+// The driver sends each value as the Kafka error code with the same name.
 enum class RaftError : uint8_t {
   kNone,
   kFencedLeaderEpoch,
@@ -20,29 +20,32 @@ enum class RaftError : uint8_t {
   kOffsetOutOfRange,
   kSnapshotNotFound,
   kPositionOutOfRange,
-  kUnsupportedVersion,  // of kraft.version: voters can't change
+  kUnsupportedVersion,  // For example, kraft.version is too low to change the voter set.
   kDuplicateVoter,
   kVoterNotFound,
-  kRequestTimedOut,     // a voter that isn't caught up; a change that is under way
-  kBrokerNotAvailable,  // the leader isn't ready to judge yet, or can't be reached
+  kRequestTimedOut,     // The new voter has not caught up, or another change is in progress.
+  kBrokerNotAvailable,  // The leader is not ready to decide yet, or cannot be reached.
   kUnknownServerError,
 };
 
-// Whom the answering replica takes for the leader, in every answer.
+// The current leader and epoch according to the sender. Every response carries one.
 struct KnownLeader {
   NodeId id = kNoNode;
   LeaderEpoch epoch{0};
-  std::vector<VoterEndpoint> endpoints;  // empty: not told
+  std::vector<VoterEndpoint> endpoints;  // Empty if the sender did not include them.
 
   friend bool operator==(const KnownLeader&, const KnownLeader&) = default;
 };
 
 struct VoteRequest {
   ReplicaKey candidate;
-  LeaderEpoch epoch{0};  // of the vote; with pre_vote the candidate's present one
+  // The epoch of the election. In a pre-vote, it is the candidate's current epoch, which is not yet
+  // incremented.
+  LeaderEpoch epoch{0};
   OffsetAndEpoch log_end;
   bool pre_vote = false;
-  std::optional<ReplicaKey> voter;  // whom the candidate means to ask; before Vote 1 it isn't said
+  // The voter that the request is addressed to. Version 0 of the Vote request does not have this field.
+  std::optional<ReplicaKey> voter;
 };
 struct VoteResponse {
   RaftError error = RaftError::kNone;
@@ -57,28 +60,30 @@ struct BeginQuorumEpochRequest {
 struct EndQuorumEpochRequest {
   NodeId leader = kNoNode;
   LeaderEpoch epoch{0};
-  std::vector<ReplicaKey> preferred_successors;  // the best first
+  std::vector<ReplicaKey> preferred_successors;  // The most preferred successor comes first.
   std::vector<VoterEndpoint> leader_endpoints;
 };
-struct QuorumEpochResponse {  // of both
+// The response to both BeginQuorumEpoch and EndQuorumEpoch.
+struct QuorumEpochResponse {
   RaftError error = RaftError::kNone;
   KnownLeader leader;
 };
 
 struct FetchRequest {
-  ReplicaKey replica;                                 // id -1: somebody who only reads
-  LeaderEpoch current_leader_epoch = kNoLeaderEpoch;  // -1: not known
+  ReplicaKey replica;                                 // The id is -1 for a reader that is not a replica.
+  LeaderEpoch current_leader_epoch = kNoLeaderEpoch;  // -1 if the sender does not know the epoch.
   Offset fetch_offset{0};
   LeaderEpoch last_fetched_epoch{0};
 };
-// How to answer a fetch. At most one of `diverging` and `snapshot` is set; with neither and no error the
-// records from fetch_offset on are the answer, up to the log end for replicas.
+// Tells the driver how to respond to a fetch. At most one of `diverging` and `snapshot` is set. If neither is
+// set and there is no error, the driver returns the records from the fetch offset on. Replicas may read up to
+// the log end offset.
 struct FetchDecision {
   RaftError error = RaftError::kNone;
   KnownLeader leader;
   Offset high_watermark = kNoOffset;
-  std::optional<OffsetAndEpoch> diverging;  // the largest common prefix ends there or before
-  std::optional<OffsetAndEpoch> snapshot;   // to be fetched first
+  std::optional<OffsetAndEpoch> diverging;  // The common prefix of the two logs ends at or before this point.
+  std::optional<OffsetAndEpoch> snapshot;   // The snapshot that the replica must fetch first.
 };
 
 struct FetchSnapshotRequest {
@@ -87,7 +92,7 @@ struct FetchSnapshotRequest {
   OffsetAndEpoch snapshot;
 };
 
-// What a fetch came back with, as far as it isn't records.
+// A response to this node's fetch, without its records.
 struct FetchResponse {
   RaftError error = RaftError::kNone;
   KnownLeader leader;

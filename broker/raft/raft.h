@@ -1,21 +1,24 @@
-// Raft: the KRaft quorum as a pure state machine (KIP-595; KIP-853: voters change; KIP-996: pre-vote). Every
-// input changes the state and returns what the driver has to do, in order: persist, send, append, truncate.
-// It touches no clock, disk or network; chance comes from a seed.
+// Raft implements one replica of the KRaft quorum as a pure state machine (KIP-595, with voter changes from
+// KIP-853 and pre-votes from KIP-996). It uses no clock, disk or network, and its randomness comes from a
+// seed. The caller, called the driver, passes in inputs and requests. Each call updates the state and returns
+// a list of effects, such as persist, send, append and truncate, which the driver must perform.
 //
-// Roles, for voters and observers alike, as in Kafka's QuorumState:
-//   unattached   knows the epoch, maybe whom it voted for, no leader
-//   prospective  a voter that asks who would vote for it (pre-vote)
-//   candidate    a voter that asks for votes in an epoch of its own
-//   leader       until it resigns, loses its majority or hears of a newer epoch
-//   resigned     was the leader of the epoch and leads no more; tells so
-//   follower     of a known leader; fetches from it
+// Voters and observers have the same roles as in Kafka's QuorumState:
+//   unattached   The node knows the epoch and may have voted, but does not follow a leader.
+//   prospective  The voter is asking whether the others would vote for it (pre-vote).
+//   candidate    The voter has started a new epoch and is asking for votes.
+//   leader       The node leads until it resigns, loses its majority or learns of a newer epoch.
+//   resigned     The node was the leader of this epoch, and is telling the voters that it has resigned.
+//   follower     The node fetches from a known leader.
 //
-// The driver holds to this order: effects are performed as they come, PersistElection on the disk before what
-// follows it; an answer leaves only after the effects that came with it; a follower's records are on the disk
-// (Flushed) before the next fetch, since the fetch offset is what acknowledges them. An observer that can't
-// become a voter acknowledges nothing and needn't wait for its disk.
+// Safety depends on the driver following these rules:
+//   - It performs effects in order, and syncs a PersistElection to disk before it performs the next effect.
+//   - It sends a response only after it has performed the effects that were returned with that response.
+//   - On a follower, it flushes the fetched records before the next fetch, because the fetch offset
+//     acknowledges them. An observer that cannot become a voter acknowledges nothing and need not wait.
 //
-// Not thread-safe: belongs to the lane of the metadata log. Times are monotonic milliseconds.
+// The class is not thread-safe. It must be used on the lane of the metadata log. All times are milliseconds
+// on a monotonic clock.
 #pragma once
 
 #include <cstdint>
@@ -34,33 +37,35 @@
 
 namespace dohle::raft {
 
-// ---- inputs
+// ---- Inputs, which the driver passes to Raft::Step()
 
-// The log has been recovered. Once, first.
+// The log has been recovered. This must be the first input, and it must be passed only once.
 struct Started {};
-// deadline_ms() has come.
+// The time that deadline_ms() returned has been reached.
 struct TimePassed {};
-// Records were appended, by us as the leader or fetched from it; they may not be on disk yet.
+// Records were appended to the local log, either as the leader or as a follower. They may not be on disk yet.
 struct Appended {
   OffsetAndEpoch log_end;
 };
-// Everything below `offset` is on disk.
+// All records below `offset` are on disk.
 struct Flushed {
   Offset offset;
 };
-// The log was cut as TruncateTo asked, or replaced by a snapshot that was fetched.
+// The log was truncated as TruncateTo requested, or was replaced by a fetched snapshot.
 struct Truncated {
   OffsetAndEpoch log_end;
 };
-// What the log says of voters has changed: a record was appended, truncated, or came with a snapshot.
+// The latest voter set in the log has changed, because a voters record was appended or truncated, or because
+// a snapshot was installed.
 struct VotersChanged {
   VoterSet voters;
-  // Where the record stands that says so; kNoOffset if it comes from a snapshot or the configuration.
+  // The offset of the voters record, or kNoOffset if the voters come from a snapshot or from the
+  // configuration.
   Offset offset = kNoOffset;
   int16_t kraft_version = 1;
 };
-// Answers to what was sent. `request` is what they answer. kUnsupportedVersion: a voter before KIP-996, which
-// knows no pre-vote.
+// A voter has responded to `request`, which was sent for a SendVote effect. The error kUnsupportedVersion
+// means that the voter does not support pre-votes (KIP-996).
 struct VoteAnswered {
   ReplicaKey from;
   VoteRequest request;
@@ -74,73 +79,77 @@ struct EndQuorumEpochAnswered {
   ReplicaKey from;
   QuorumEpochResponse response;
 };
-// Of the fetch loop; the records, if any, only once AcceptRecords says so. `from` is kNoNode if a bootstrap
-// server was asked whose id isn't known. Not told if the log no longer ends where the fetch began.
+// A fetch response has arrived. The driver may append its records only after an AcceptRecords effect. `from`
+// is kNoNode if the response came from a bootstrap server with an unknown id. The driver must discard the
+// response instead if the log no longer ends at the fetch offset.
 struct FetchAnswered {
   NodeId from;
   FetchResponse response;
 };
-// Another piece of the snapshot that FetchSnapshot asked for has come, or an error in its place: the leader
-// is alive as long as they come.
+// A chunk of the snapshot that FetchSnapshot requested has arrived, or an error instead of it. Each chunk
+// shows that the leader is alive and resets the fetch timeout.
 struct FetchSnapshotAnswered {
   NodeId from;
   RaftError error = RaftError::kNone;
   KnownLeader leader;
 };
-// A request failed or wasn't answered in time: it may be sent again after a pause.
+// A request to the node `to` failed or timed out. The state machine may send it again after a backoff.
 struct RequestFailed {
   NodeId to;
 };
-// The process behind that node is known to be gone: its connections were reset and new ones are refused.
-// A follower needn't wait for its fetch time-out then.
+// The process of node `id` is known to be dead, because its connections were reset and new ones are refused.
+// If that node was the leader, a follower starts an election without waiting for the fetch timeout.
 struct PeerGone {
   NodeId id;
 };
-// This node is about to stop: a leader hands over (EndQuorumEpoch) and leads no more.
+// This node is shutting down. A leader resigns with EndQuorumEpoch, and the node starts no further elections.
 struct Resign {};
-// A leader can't append to its log at the moment: it hands over, and stands again after an election time-out.
+// The leader currently cannot append to its log. It resigns, and may run again after an election timeout.
 struct StepDown {};
 
 using Input = std::variant<Started, TimePassed, Appended, Flushed, Truncated, VotersChanged, VoteAnswered,
                            BeginQuorumEpochAnswered, EndQuorumEpochAnswered, FetchAnswered,
                            FetchSnapshotAnswered, RequestFailed, PeerGone, Resign, StepDown>;
 
-// ---- effects
+// ---- Effects, which the driver must perform
 
-// Write `quorum-state` and sync it before any later effect is performed.
+// Write `state` to the file `quorum-state`, and sync it before performing any later effect.
 struct PersistElection {
   ElectionState state;
 };
-// This node leads `epoch` from here on; AppendLeaderChange follows.
+// This node is now the leader of `epoch`. An AppendLeaderChange effect follows.
 struct BecomeLeader {
   LeaderEpoch epoch;
 };
-// Not this node: `leader` leads `epoch`, or nobody that is known (kNoNode). Whoever waits for a write that
-// isn't committed is told that it may or may not be.
+// This node is not the leader of `epoch`. `leader` is the new leader, or kNoNode if none is known. The driver
+// must notify callers that wait for an uncommitted write that its outcome is unknown.
 struct LeaderChanged {
   NodeId leader;
   LeaderEpoch epoch;
 };
-// Append a control batch with LeaderChange to the log in `epoch`; with KRaftVersion and KRaftVoters after it
-// if the log itself doesn't hold them as voters() has them: the first leader of a formatted cluster, or one
-// whose own endpoints are others than before (KIP-853). Then tell VotersChanged if so, Appended, Flushed. If
-// it can't be appended: StepDown, and VotersChanged with what the log says.
+// Append a control batch with a LeaderChange record in `epoch`. If `with_voters` is true, add KRaftVersion
+// and KRaftVoters records for voters(). That is needed for the first leader of a newly formatted cluster, and
+// for a leader whose endpoints have changed (KIP-853).
+//
+// Afterwards, pass VotersChanged (only if `with_voters` is true), Appended and Flushed. If the append fails,
+// pass StepDown, and VotersChanged with the voter set that the log contains.
 struct AppendLeaderChange {
   LeaderEpoch epoch;
   std::vector<NodeId> voters;
   std::vector<NodeId> granting_voters;
   bool with_voters = false;
 };
-// Append a control batch with KRaftVoters, then tell VotersChanged.
+// Append a control batch with a KRaftVoters record, then pass VotersChanged, Appended and Flushed.
 struct AppendVoters {
   VoterSet voters;
-  std::optional<int16_t> kraft_version;  // with a KRaftVersion record before it
+  std::optional<int16_t> kraft_version;  // If set, a KRaftVersion record precedes the voters record.
 };
-// Records below `offset` are committed.
+// All records below `offset` are committed.
 struct AdvanceHighWatermark {
   Offset offset;
 };
-// Send to a voter; its endpoint is in voters().
+// The next three effects send `request` to the voter `to`, whose endpoints are in voters(). Report the
+// outcome with the matching response input or with RequestFailed.
 struct SendVote {
   ReplicaKey to;
   VoteRequest request;
@@ -153,19 +162,21 @@ struct SendEndQuorumEpoch {
   ReplicaKey to;
   EndQuorumEpochRequest request;
 };
-// Of the fetch that was just answered: append the records that it brought, then tell Appended and Flushed.
+// Append the records of the fetch response that was just passed in, then pass Appended and Flushed.
 struct AcceptRecords {};
-// Cut the log there (never below the high watermark), then tell Truncated, and VotersChanged if a record of
-// voters went with it.
+// Truncate the log to `offset`, which is never below the high watermark. Then pass Truncated, and also
+// VotersChanged if a voters record was removed.
 struct TruncateTo {
   Offset offset;
 };
-// Fetch that snapshot from the leader and begin the log anew behind it; then Truncated, VotersChanged.
+// Fetch the snapshot `id` from the leader, and replace the log with an empty one that starts at the end of
+// the snapshot. Then pass Truncated and VotersChanged.
 struct FetchSnapshot {
   OffsetAndEpoch id;
 };
-// A change that AddVoter, RemoveVoter, UpdateVoter or RaiseKraftVersion began is over: committed, or given up
-// because this node leads no more.
+// The change that AddVoter(), RemoveVoter(), UpdateVoter() or RaiseKraftVersion() started has ended. `error`
+// is kNone on success, kNotLeaderOrFollower if this node lost its leadership, and kRequestTimedOut if the
+// change was not committed within the request timeout. After an error, the change may still be committed.
 struct VoterChangeDone {
   RaftError error = RaftError::kNone;
 };
@@ -174,83 +185,98 @@ using Effect = std::variant<PersistElection, BecomeLeader, LeaderChanged, Append
                             AcceptRecords, TruncateTo, FetchSnapshot, VoterChangeDone>;
 using Effects = std::vector<Effect>;
 
+// The result of handling a request.
 template <typename Response>
 struct Answered {
   Response response;
-  Effects effects;  // to be performed before the answer leaves
+  Effects effects;  // The driver must perform these before it sends the response.
 };
 
 struct RaftConfig {
+  // The identity of this node.
   ReplicaKey local;
   VoterSet voters;
-  bool voters_in_log = true;  // false: they come from the snapshot that `storage format` wrote
-  int16_t kraft_version = 1;  // 0: static voters, which don't change before it is raised
-  ElectionState persisted;
-  std::vector<VoterEndpoint> local_endpoints;  // as a controller; empty for one that can't become a voter
-  bool auto_join = false;                      // controller.quorum.auto.join.enable
-  const LogView* log = nullptr;                // outlives the machine
+  // False if `voters` comes from the bootstrap snapshot that `storage format` wrote.
+  bool voters_in_log = true;
+  // With kraft.version 0, the voter set is static and cannot change until the version is raised.
+  int16_t kraft_version = 1;
+  ElectionState persisted;  // The content of the file `quorum-state`.
+  // The controller endpoints of this node. The list is empty for a node that cannot become a voter.
+  std::vector<VoterEndpoint> local_endpoints;
+  bool auto_join = false;        // controller.quorum.auto.join.enable
+  const LogView* log = nullptr;  // The log must outlive the Raft object.
   uint64_t random_seed = 0;
   int64_t election_timeout_ms = 1000;      // controller.quorum.election.timeout.ms
   int64_t election_backoff_max_ms = 1000;  // controller.quorum.election.backoff.max.ms
   int64_t fetch_timeout_ms = 2000;         // controller.quorum.fetch.timeout.ms
   int64_t request_timeout_ms = 2000;       // controller.quorum.request.timeout.ms
   int64_t retry_backoff_ms = 20;           // controller.quorum.retry.backoff.ms
-  RaftRules rules;                         // for tests
+  RaftRules rules;                         // Only tests change the rules.
 };
 
 class Raft {
  public:
-  // kFailedPrecondition if the persisted epoch is behind the log.
+  // Creates the state machine. Returns kFailedPrecondition if the persisted epoch is older than the last
+  // epoch in the log.
   static StatusOr<Raft> Create(RaftConfig config);
   Raft(Raft&& other) noexcept;
   Raft& operator=(Raft&& other) noexcept;
   ~Raft();
 
+  // Applies `input` and returns the effects that the driver must perform.
   Effects Step(const Input& input, int64_t now_ms);
 
-  // ---- requests of others. Who leads and fetches is the leader's measure of its majority (check-quorum).
+  // ---- Handlers for requests from other nodes. The leader also uses fetches to verify that it still has a
+  // majority (check-quorum).
   Answered<VoteResponse> Vote(const VoteRequest& request, int64_t now_ms);
   Answered<QuorumEpochResponse> BeginQuorumEpoch(const BeginQuorumEpochRequest& request, int64_t now_ms);
   Answered<QuorumEpochResponse> EndQuorumEpoch(const EndQuorumEpochRequest& request, int64_t now_ms);
   Answered<FetchDecision> Fetch(const FetchRequest& request, int64_t now_ms);
-  // Whether that snapshot may be read here; it also counts as a sign of life of the replica.
+  // Returns a decision without an error if this node may serve the FetchSnapshot request. It does not check
+  // that the snapshot exists. The request counts as contact with the replica for check-quorum.
   FetchDecision FetchSnapshotAllowed(const FetchSnapshotRequest& request, int64_t now_ms);
 
-  // ---- changes of voters (KIP-853), one at a time. With kNone the change has begun, and VoterChangeDone
-  // ends it; otherwise nothing was done. The driver has checked that the new voter can be reached.
+  // ---- Changes of the voter set (KIP-853). Only the leader accepts them, and only one at a time. If the
+  // response is kNone, the change has started, and a VoterChangeDone effect reports its outcome. Otherwise
+  // nothing was changed. Before AddVoter(), the driver must check that the new voter is reachable.
   Answered<RaftError> AddVoter(const Voter& voter, int64_t now_ms);
   Answered<RaftError> RemoveVoter(const ReplicaKey& voter, int64_t now_ms);
-  // With kraft.version 0 nothing is written: the leader remembers it for RaiseKraftVersion.
+  // Updates the endpoints and supported versions of a voter. With kraft.version 0 nothing is written to the
+  // log, and the leader only remembers the details for RaiseKraftVersion().
   Answered<RaftError> UpdateVoter(const Voter& voter, int64_t now_ms);
-  // From kraft.version 0, with voters that are configured, to 1, where the log says who they are. Each voter
-  // must have told this leader of itself (UpdateVoter): kVoterNotFound if one hasn't, kUnsupportedVersion if
-  // one doesn't know that level, or if `level` is none that can be raised to. `validate_only`: nothing is
-  // changed.
+  // Upgrades from kraft.version 0 (static voters) to 1 (voters stored in the log). Every other voter must
+  // first have reported to this leader through UpdateVoter(), or the response is kVoterNotFound. The response
+  // is kUnsupportedVersion if a voter does not support `level`, or if `level` is not a valid upgrade. If
+  // `validate_only` is true, only the checks are performed.
   Answered<RaftError> RaiseKraftVersion(int16_t level, bool validate_only, int64_t now_ms);
 
-  // What a follower asks of its leader about itself (KIP-853): as a voter that other endpoints or levels
-  // count than are written, with kraft.version 0 that the leader knows of them at all; as an observer that
-  // joins by itself to become a voter, after one of its id with another directory, which is lost, has been
-  // removed.
+  // A request that a follower sends to the leader to change its own entry in the voter set (KIP-853):
+  //   - kUpdate: The voter's endpoints or supported versions differ from the stored ones. With kraft.version
+  //     0, a voter sends this to every new leader.
+  //   - kAdd: An observer with `auto_join` asks to become a voter.
+  //   - kRemove: An observer with `auto_join` first removes a voter that has the same node id but another
+  //     directory id, because that directory is lost.
   struct OwnChange {
     enum class Kind : uint8_t { kUpdate, kAdd, kRemove };
     Kind kind = Kind::kUpdate;
     Voter voter;
   };
-  // It is to be sent now; again after a fetch time-out if it is still to be asked then.
+  // Returns the request that the driver should send to the leader now, if any. The request is returned again
+  // after each fetch timeout for as long as it is still needed.
   std::optional<OwnChange> TakeOwnChange(int64_t now_ms);
-  // The leader of `epoch` knows, or has no use for it.
+  // Reports that the leader of `epoch` has accepted this node's kUpdate request or does not need it.
   void OwnUpdateTaken(LeaderEpoch epoch);
 
-  // When TimePassed is due; INT64_MAX: never.
+  // Returns the time at which the driver must pass TimePassed, or INT64_MAX if no timer is pending.
   int64_t deadline_ms() const;
-  // From whom to fetch now.
+  // The node from which the driver should currently fetch.
   struct FetchTarget {
-    enum class Kind : uint8_t { kNobody, kLeader, kBootstrapServer };  // the last: to learn who leads
+    // A fetch from a bootstrap server only serves to discover the leader.
+    enum class Kind : uint8_t { kNobody, kLeader, kBootstrapServer };
     Kind kind = Kind::kNobody;
     NodeId leader = kNoNode;
     LeaderEpoch epoch{0};
-    std::vector<VoterEndpoint> endpoints;  // of the leader
+    std::vector<VoterEndpoint> endpoints;  // The endpoints of the leader.
 
     friend bool operator==(const FetchTarget&, const FetchTarget&) = default;
   };
@@ -260,13 +286,16 @@ class Raft {
   bool is_leader() const { return role() == Role::kLeader; }
   bool is_voter() const;
   LeaderEpoch epoch() const;
-  NodeId leader_id() const;  // kNoNode: nobody that is known
-  // Where the current leader's epoch begins; meaningful for the leader.
+  // Returns the current leader, or kNoNode if none is known.
+  NodeId leader_id() const;
+  // Returns the first offset of the current epoch if this node is the leader, and kNoOffset otherwise.
   Offset epoch_start_offset() const;
-  Offset high_watermark() const;  // kNoOffset until one is known
+  // Returns the high watermark, or kNoOffset until one is known.
+  Offset high_watermark() const;
   const VoterSet& voters() const;
   const ElectionState& election() const;
-  // As the leader knows them; empty if not leader.
+  // Return the replication progress of the voters and of the observers. The lists are empty unless this node
+  // is the leader.
   std::vector<ReplicaProgress> Voters(int64_t now_ms) const;
   std::vector<ReplicaProgress> Observers(int64_t now_ms) const;
 

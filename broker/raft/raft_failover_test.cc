@@ -1,5 +1,5 @@
-// How long a quorum is without a leader whose process was killed. The times are those of the simulated world:
-// messages take 1 to 3 ms, writes to a disk 1 to 4 ms, and all see that its connections are reset.
+// Measures how long a quorum takes to elect a new leader. All times are simulated. Messages take 1 to 3 ms,
+// disk syncs take 1 to 4 ms, and all nodes notice when the connections of a dead process are reset.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -18,7 +18,7 @@ struct Failover {
   std::unique_ptr<SimCluster> cluster;
   NodeId killed = kNoNode;
 
-  // A cluster that has had a leader and its records committed for a while.
+  // Creates a cluster that has a stable leader and committed records.
   explicit Failover(SimOptions options) : cluster(std::make_unique<SimCluster>(options)) {
     cluster->StartAll();
     EXPECT_TRUE(cluster->RunUntil([&] { return cluster->leader().has_value(); }, kWithinMs));
@@ -28,7 +28,7 @@ struct Failover {
     cluster->RunFor(200);
   }
 
-  // Until another leader has committed a record of its own.
+  // Returns the time until a new leader has committed a record of its own epoch.
   int64_t MeasureMs() {
     const int64_t began = cluster->now_ms();
     EXPECT_TRUE(cluster->RunUntil(
@@ -43,7 +43,7 @@ struct Failover {
   }
 };
 
-// The sorted times of many seeds.
+// Runs `measure` with many seeds and returns the sorted results.
 std::vector<int64_t> Times(int voters, const std::function<int64_t(Failover*)>& measure) {
   std::vector<int64_t> times;
   for (const uint64_t seed : Seeds(30, 200)) {
@@ -65,7 +65,7 @@ void Print(const char* what, const std::vector<int64_t>& times) {
 
 class RaftFailoverTime : public testing::TestWithParam<int> {};
 
-TEST_P(RaftFailoverTime, OfAKilledLeader) {
+TEST_P(RaftFailoverTime, AfterLeaderIsKilled) {
   const std::vector<int64_t> times = Times(GetParam(), [](Failover* failover) {
     failover->cluster->Kill(failover->killed);
     return failover->MeasureMs();
@@ -75,7 +75,7 @@ TEST_P(RaftFailoverTime, OfAKilledLeader) {
   EXPECT_LT(times.back(), 500);
 }
 
-TEST_P(RaftFailoverTime, OfAStoppedLeader) {
+TEST_P(RaftFailoverTime, AfterLeaderShutsDown) {
   const std::vector<int64_t> times = Times(GetParam(), [](Failover* failover) {
     failover->cluster->Stop(failover->killed);
     return failover->MeasureMs();
@@ -84,7 +84,7 @@ TEST_P(RaftFailoverTime, OfAStoppedLeader) {
   EXPECT_LT(times.back(), 500);
 }
 
-TEST_P(RaftFailoverTime, OfAKilledLeaderThatIsBackAtOnce) {
+TEST_P(RaftFailoverTime, AfterLeaderIsKilledAndRestartsImmediately) {
   const std::vector<int64_t> times = Times(GetParam(), [](Failover* failover) {
     failover->cluster->Kill(failover->killed);
     failover->cluster->RunFor(5);
@@ -96,8 +96,8 @@ TEST_P(RaftFailoverTime, OfAKilledLeaderThatIsBackAtOnce) {
   EXPECT_LT(times.back(), 500);
 }
 
-// The followers notice one after another.
-TEST_P(RaftFailoverTime, OfAKilledLeaderWhenOneNoticesLate) {
+// One follower notices the failure 100 ms after the others.
+TEST_P(RaftFailoverTime, AfterLeaderIsKilledAndOneFollowerNoticesLate) {
   const std::vector<int64_t> times = Times(GetParam(), [](Failover* failover) {
     SimCluster& cluster = *failover->cluster;
     const std::vector<NodeId> ids = cluster.ids();
@@ -113,8 +113,8 @@ TEST_P(RaftFailoverTime, OfAKilledLeaderWhenOneNoticesLate) {
   EXPECT_LT(times.back(), 800);
 }
 
-// Of a cluster that is started all at once: no election time-out is waited for.
-TEST_P(RaftFailoverTime, OfTheFirstStart) {
+// A cluster whose nodes all start together does not wait for an election timeout.
+TEST_P(RaftFailoverTime, AfterFirstStart) {
   std::vector<int64_t> times;
   for (const uint64_t seed : Seeds(30, 200)) {
     SimOptions options;
@@ -131,8 +131,8 @@ TEST_P(RaftFailoverTime, OfTheFirstStart) {
   EXPECT_LT(times.back(), 500);
 }
 
-// Nobody sees anything: fetch time-outs, as with Kafka.
-TEST_P(RaftFailoverTime, OfALeaderThatIsCutOff) {
+// No connection is reset, so the followers must wait for the fetch timeout, as in Kafka.
+TEST_P(RaftFailoverTime, AfterLeaderIsPartitioned) {
   const std::vector<int64_t> times = Times(GetParam(), [](Failover* failover) {
     for (const NodeId id : failover->cluster->ids()) {
       failover->cluster->Cut(id, failover->killed);

@@ -1,4 +1,4 @@
-// Leading, following, changes of voters.
+// Tests replication on the leader and on followers, and changes of the voter set.
 #include <gtest/gtest.h>
 
 #include "broker/raft/test_raft_node.h"
@@ -6,9 +6,9 @@
 namespace dohle::raft {
 namespace {
 
-// ---- leading
+// ---- The leader
 
-TEST(RaftLeader, CommitsWhatAMajorityHas) {
+TEST(RaftLeader, CommitsRecordsReplicatedToMajority) {
   One one(Voters({1, 2, 3, 4, 5}), {LeaderEpoch(1), kNoNode, std::nullopt}, {1});
   one.config.persisted.epoch = LeaderEpoch(1);
   one.Start();
@@ -25,16 +25,16 @@ TEST(RaftLeader, CommitsWhatAMajorityHas) {
   one.log.Append({LeaderEpoch(2), 0, std::nullopt});
   one.Step(Appended{one.log.End()});
   one.FetchBy(2, 2, 2);
-  // All have the record of epoch 1; that doesn't commit it.
+  // A majority has the record of epoch 1, but that alone does not commit it.
   EXPECT_TRUE(one.FetchBy(3, 1, 1).effects.empty());
   const Answered<FetchDecision> last = one.FetchBy(4, 2, 2);
-  EXPECT_TRUE(last.effects.empty());  // its own disk hasn't, and it is one of the three
+  EXPECT_TRUE(last.effects.empty());  // The leader is the third replica, and it has not flushed yet.
   EXPECT_EQ(last.response.high_watermark, kNoOffset);
   EXPECT_EQ(Of<AdvanceHighWatermark>(one.Step(Flushed{Offset(2)}))[0].offset, Offset(2));
   EXPECT_EQ(one.FetchBy(5, 1, 1).response.high_watermark, Offset(2));
 }
 
-TEST(RaftLeader, AnswersFetchesByWhereTheLogsPart) {
+TEST(RaftLeader, ReportsDivergenceOrSnapshotInFetchResponse) {
   One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt}, {1, 1, 3});
   one.Lead();
   const OffsetAndEpoch end_of_1{Offset(2), LeaderEpoch(1)};
@@ -65,12 +65,12 @@ TEST(RaftLeader, ResignsWithoutItsMajority) {
   one.FetchBy(2, 1, 1);
   one.PassTo(began + 3000);
   EXPECT_TRUE(one.raft->is_leader());
-  one.FetchBy(9, 1, 1);  // an observer
+  one.FetchBy(9, 1, 1);  // A fetch by an observer does not count.
   one.PassTo(began + 5000);
   EXPECT_EQ(one.raft->role(), Role::kResigned);
 }
 
-TEST(RaftLeader, LeavesForANewerEpoch) {
+TEST(RaftLeader, StepsDownOnNewerEpoch) {
   One one(Voters({1, 2, 3}));
   one.Lead();
   EXPECT_TRUE(one.Votes(2, 9, false, one.log.End()));
@@ -78,9 +78,9 @@ TEST(RaftLeader, LeavesForANewerEpoch) {
   EXPECT_TRUE(one.raft->Voters(kNow).empty());
 }
 
-// ---- following
+// ---- Followers
 
-TEST(RaftFollower, AcceptsCutsAndFetchesSnapshotsAsTheLeaderSays) {
+TEST(RaftFollower, AppendsTruncatesOrFetchesSnapshotAsLeaderDirects) {
   One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt}, {1, 1, 2, 3});
   one.Start();
   one.Follow(2, 4);
@@ -94,7 +94,7 @@ TEST(RaftFollower, AcceptsCutsAndFetchesSnapshotsAsTheLeaderSays) {
             Offset(3));
   one.log.TruncateTo(Offset(3));
   one.Step(Truncated{one.log.End()});
-  // What is committed isn't cut.
+  // Committed records are never truncated.
   const OffsetAndEpoch below{Offset(1), LeaderEpoch(1)};
   EXPECT_TRUE(answered({RaftError::kNone, leader, Offset(2), below, {}}).empty());
   const OffsetAndEpoch snapshot{Offset(20), LeaderEpoch(4)};
@@ -104,7 +104,7 @@ TEST(RaftFollower, AcceptsCutsAndFetchesSnapshotsAsTheLeaderSays) {
   EXPECT_EQ(Of<AdvanceHighWatermark>(one.Step(Truncated{one.log.End()}))[0].offset, Offset(20));
 }
 
-TEST(RaftFollower, AnObserverLooksForTheLeaderAndNeverStands) {
+TEST(RaftFollower, ObserverDiscoversLeaderAndNeverStartsElection) {
   One one(Voters({2, 3, 4}));
   one.Start();
   EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kBootstrapServer);
@@ -117,16 +117,16 @@ TEST(RaftFollower, AnObserverLooksForTheLeaderAndNeverStands) {
   EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kBootstrapServer);
 }
 
-// ---- changes of voters
+// ---- Changes of the voter set
 
 TEST(RaftVoters, AreAddedWhenCaughtUpOneAtATime) {
   One one(Voters({1, 2, 3}));
   one.Lead();
   const auto add = [&](int id) { return one.raft->AddVoter(VoterOf(id), one.now); };
-  EXPECT_EQ(add(4).response, RaftError::kRequestTimedOut);  // no high watermark yet
+  EXPECT_EQ(add(4).response, RaftError::kRequestTimedOut);  // There is no high watermark yet.
   one.FetchBy(2, 1, 1);
   EXPECT_EQ(add(3).response, RaftError::kDuplicateVoter);
-  EXPECT_EQ(add(4).response, RaftError::kRequestTimedOut);  // never seen
+  EXPECT_EQ(add(4).response, RaftError::kRequestTimedOut);  // Node 4 has never fetched.
   one.FetchBy(4, 1, 1);
   const Answered<RaftError> added = add(4);
   EXPECT_EQ(added.response, RaftError::kNone);
@@ -136,13 +136,13 @@ TEST(RaftVoters, AreAddedWhenCaughtUpOneAtATime) {
   one.Step(VotersChanged{Voters({1, 2, 3, 4}), Offset(1)});
   one.Step(Appended{one.log.End()});
   one.Step(Flushed{Offset(2)});
-  EXPECT_TRUE(one.FetchBy(2, 2, 1).effects.empty());  // two of four
+  EXPECT_TRUE(one.FetchBy(2, 2, 1).effects.empty());  // Two of four voters are not a majority.
   const Effects done = one.FetchBy(4, 2, 1).effects;
   EXPECT_EQ(Of<VoterChangeDone>(done)[0].error, RaftError::kNone);
   EXPECT_EQ(one.raft->Voters(one.now).size(), 4u);
 }
 
-TEST(RaftVoters, ANodesEarlierDiskIsNoneToAdd) {
+TEST(RaftVoters, RejectsAddingReplacedDirectory) {
   One one(Voters({1, 2}));
   one.Lead();
   one.FetchBy(2, 1, 1);
@@ -152,13 +152,13 @@ TEST(RaftVoters, ANodesEarlierDiskIsNoneToAdd) {
   one.raft->Fetch({renewed.key, one.raft->epoch(), Offset(0), LeaderEpoch(0)}, one.now);
   EXPECT_EQ(one.raft->AddVoter(VoterOf(4), one.now).response, RaftError::kRequestTimedOut);
   EXPECT_EQ(one.raft->AddVoter(renewed, one.now).response,
-            RaftError::kRequestTimedOut);  // it has nothing yet
+            RaftError::kRequestTimedOut);  // The new directory has not caught up yet.
   one.raft->Fetch({renewed.key, one.raft->epoch(), Offset(1), LeaderEpoch(1)}, one.now);
   EXPECT_EQ(one.raft->AddVoter(renewed, one.now).response, RaftError::kNone);
 }
 
-// Kafka's leader counts from before the other voter was there (LeaderState.timeUntilCheckQuorumExpires).
-TEST(RaftVoters, ALoneLeaderGivesTheSecondVoterItsTime) {
+// Kafka's leader starts this timer before the second voter joins (LeaderState.timeUntilCheckQuorumExpires).
+TEST(RaftVoters, CheckQuorumTimerRestartsWhenSecondVoterJoins) {
   One one(Voters({1}));
   one.Start();
   one.log.Append({LeaderEpoch(1), 0, std::nullopt});
@@ -177,12 +177,12 @@ TEST(RaftVoters, ALoneLeaderGivesTheSecondVoterItsTime) {
   EXPECT_EQ(Of<VoterChangeDone>(one.FetchBy(2, 2, 1).effects)[0].error, RaftError::kNone);
   one.PassTo(joined + 2000);
   ASSERT_TRUE(one.raft->is_leader());
-  // From then on it is missed as any other.
+  // From now on, check-quorum applies as usual.
   one.PassTo(joined + 4000);
   EXPECT_EQ(one.raft->role(), Role::kResigned);
 }
 
-TEST(RaftVoters, ARemovedLeaderCountsNoMoreAndLeavesWhenItIsCommitted) {
+TEST(RaftVoters, RemovedLeaderIsNotCountedAndResignsAfterCommit) {
   One one(Voters({1, 2, 3}));
   one.Lead();
   one.FetchBy(2, 1, 1);
@@ -193,7 +193,7 @@ TEST(RaftVoters, ARemovedLeaderCountsNoMoreAndLeavesWhenItIsCommitted) {
   one.Step(VotersChanged{Voters({2, 3}), Offset(1)});
   one.Step(Appended{one.log.End()});
   one.Step(Flushed{Offset(2)});
-  EXPECT_TRUE(one.FetchBy(2, 2, 1).effects.empty());  // one of two
+  EXPECT_TRUE(one.FetchBy(2, 2, 1).effects.empty());  // One of two voters is not a majority.
   const Effects done = one.FetchBy(3, 2, 1).effects;
   EXPECT_EQ(Of<VoterChangeDone>(done)[0].error, RaftError::kNone);
   EXPECT_EQ(one.raft->role(), Role::kResigned);

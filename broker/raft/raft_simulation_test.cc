@@ -1,8 +1,10 @@
-// Quorums of 1 to 7 nodes in a simulated world: messages are lost, delayed, doubled and reordered, links cut
-// one way, processes killed with the loss of what wasn't on the disk, voters added and removed, logs cut by
-// snapshots. After every step the properties of SimChecks hold; when all is healed, a leader appears and all
-// nodes come to have all that is committed. DOHLE_SIM_SEEDS=n runs n seeds in place of the few of every day,
-// counted from DOHLE_SIM_FIRST; DOHLE_SEED=s repeats one run and says all that was done.
+// Runs simulated quorums of 1 to 7 nodes under random faults. Messages are lost, delayed, duplicated and
+// reordered, links fail in one direction, and processes crash and lose unflushed records. Voters are added
+// and removed, and snapshots replace parts of the logs. The invariants of SimChecks must hold after every
+// step. After the faults end, a leader must be elected and all nodes must receive all committed records.
+//
+// DOHLE_SIM_SEEDS=n runs n seeds instead of the small default number, starting at DOHLE_SIM_FIRST.
+// DOHLE_SEED=s repeats a single run and prints its trace.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -28,12 +30,12 @@ struct Totals {
   int64_t simulated_ms = 0;
 };
 
-// The faults of one run.
+// One simulation run with randomly injected faults.
 class Run {
  public:
   Run(SimOptions options, int64_t run_ms) : cluster_(Drawn(options)), run_ms_(run_ms) { DrawRates(); }
 
-  // What went wrong, if anything.
+  // Runs the simulation and returns a description of the failure, if there was one.
   std::optional<std::string> Execute() {
     cluster_.StartAll();
     const int64_t end_ms = cluster_.now_ms() + run_ms_;
@@ -86,7 +88,7 @@ class Run {
     return ids[static_cast<size_t>(cluster_.Random(0, static_cast<int64_t>(ids.size()) - 1))];
   }
 
-  // A node that takes itself for the leader.
+  // Returns a node that considers itself the leader, which may be a stale leader.
   std::optional<NodeId> AnyLeader() {
     const NodeId id = Any();
     if (cluster_.is_up(id) && cluster_.raft(id).is_leader()) return id;
@@ -132,7 +134,7 @@ class Run {
     const NodeId id = Any();
     if (cluster_.options().auto_join) {
       if (cluster_.Chance(0.5)) return ReplaceDisk(id);
-      // While a disk is lost the others are needed.
+      // While one voter has lost its disk, the quorum needs all other voters.
       if (!cluster_.AllVotersAgree()) return;
     }
     if (cluster_.raft(*leader).voters().Find(id) == nullptr) {
@@ -142,7 +144,7 @@ class Run {
     }
   }
 
-  // One at a time, and of three voters or more: otherwise nobody promises anything.
+  // Raft only survives the loss of one disk at a time, and only with at least three voters.
   void ReplaceDisk(NodeId id) {
     if (!cluster_.AllVotersAgree() || cluster_.raft(*cluster_.leader()).voters().voters.size() < 3) return;
     cluster_.ReplaceDisk(id);
@@ -159,14 +161,14 @@ class Run {
       return;
     }
     cluster_.Write(*cluster_.leader());
-    // It may be deposed once more; its successor's records count then.
+    // This leader may still be replaced, in which case its successor's log is the reference.
     if (!cluster_.RunUntil([this] { return AllHaveAll(); }, kHealWithinMs)) {
       stuck_ = "liveness: not all have what was written in time";
     }
   }
 
   bool LeaderOfAll() {
-    // Whoever was stopping is gone by now.
+    // Restart the nodes that were still shutting down when the faults ended.
     cluster_.StartAll();
     const std::optional<NodeId> leader = cluster_.leader();
     if (!leader.has_value() || !cluster_.raft(*leader).is_voter()) return false;
@@ -193,7 +195,8 @@ class Run {
   std::optional<std::string> stuck_;
 };
 
-// The first seed that fails, of `seeds` from `first` on; with `safety_only` not for want of progress.
+// Runs `seeds` seeds starting at `first`, and describes the first failure. If `safety_only` is true, liveness
+// failures are ignored.
 std::optional<std::string> RunSeeds(SimOptions options, uint64_t first, uint64_t seeds, Totals* totals,
                                     bool safety_only = false) {
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
@@ -215,7 +218,7 @@ TEST(RaftSimulation, QuorumsKeepTheirPromises) {
   const uint64_t first = only.value_or(NumberFromEnvironment("DOHLE_SIM_FIRST").value_or(1));
   const uint64_t seeds = only ? 1 : NumberFromEnvironment("DOHLE_SIM_SEEDS").value_or(60);
   SimOptions options;
-  options.nodes = 0;  // drawn
+  options.nodes = 0;  // The cluster size is chosen at random.
   options.traced = only.has_value();
   Totals totals;
   const std::optional<std::string> failure = RunSeeds(options, first, seeds, &totals);
@@ -229,10 +232,10 @@ TEST(RaftSimulation, QuorumsKeepTheirPromises) {
   EXPECT_TRUE(only.has_value() || (totals.changes > 0 && totals.raised > 0 && totals.disks > 0));
 }
 
-// What finds nothing proves nothing: without any one of the rules records must be lost.
+// Disables one safety rule. The simulation must then find a violation, which shows that it can detect bugs.
 struct Lack {
   const char* of;
-  int voters;  // 0: drawn, with observers
+  int voters;  // 0 selects a random cluster, which may include observers.
   void (*apply)(SimOptions*);
 };
 

@@ -1,4 +1,4 @@
-// Elections and what becomes of a leader that goes.
+// Tests elections and leader failover.
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
@@ -7,7 +7,7 @@
 namespace dohle::raft {
 namespace {
 
-// ---- a quorum of one
+// ---- A quorum with a single voter
 
 TEST(RaftOfOne, ElectsItselfInTheNextEpoch) {
   One one(Voters({1}), {LeaderEpoch(4), NodeId(1), std::nullopt}, {4, 4});
@@ -49,7 +49,7 @@ TEST(RaftOfOne, CommitsNothingBeforeARecordOfItsOwnEpochIsOnDisk) {
   EXPECT_EQ(std::get<AdvanceHighWatermark>(effects[0]).offset, Offset(3));
 }
 
-TEST(RaftOfOne, RefusesAnElectionOfAnotherTime) {
+TEST(RaftOfOne, RejectsPersistedEpochBehindLog) {
   One one(Voters({1}), {LeaderEpoch(2), kNoNode, std::nullopt}, {3});
   EXPECT_EQ(Raft::Create(one.config).status().code(), StatusCode::kFailedPrecondition);
 }
@@ -83,7 +83,7 @@ TEST(RaftOfOne, PropertyHighWatermarkIsMonotonicAndOnDisk) {
   }));
 }
 
-// ---- elections
+// ---- Elections
 
 TEST(RaftElection, AsksForPreVotesThenForVotes) {
   One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt}, {2, 3});
@@ -91,7 +91,7 @@ TEST(RaftElection, AsksForPreVotesThenForVotes) {
   const Effects asked = one.PassTo(one.raft->deadline_ms());
   EXPECT_EQ(one.raft->role(), Role::kProspective);
   ASSERT_EQ(Of<SendVote>(asked).size(), 2u);
-  EXPECT_EQ(asked.size(), 2u);  // nothing is persisted for a pre-vote
+  EXPECT_EQ(asked.size(), 2u);  // A pre-vote persists nothing.
   const SendVote pre_vote = Of<SendVote>(asked)[0];
   EXPECT_TRUE(pre_vote.request.pre_vote);
   EXPECT_EQ(pre_vote.request.epoch, LeaderEpoch(3));
@@ -115,7 +115,7 @@ TEST(RaftElection, AsksForPreVotesThenForVotes) {
   EXPECT_EQ(Of<SendBeginQuorumEpoch>(won).size(), 2u);
 }
 
-TEST(RaftElection, GoesOnWithoutPreVotesWhereTheyAreUnknown) {
+TEST(RaftElection, SkipsPreVoteWhenVoterDoesNotSupportIt) {
   One one(Voters({1, 2, 3}));
   one.Start();
   const SendVote asked = Of<SendVote>(one.PassTo(one.raft->deadline_ms()))[0];
@@ -123,7 +123,7 @@ TEST(RaftElection, GoesOnWithoutPreVotesWhereTheyAreUnknown) {
   EXPECT_EQ(one.raft->role(), Role::kCandidate);
 }
 
-TEST(RaftElection, APreVoteThatIsLostChangesNoEpoch) {
+TEST(RaftElection, LostPreVoteDoesNotChangeEpoch) {
   One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt});
   one.Start();
   for (const SendVote& asked : Of<SendVote>(one.PassTo(one.raft->deadline_ms()))) {
@@ -133,7 +133,7 @@ TEST(RaftElection, APreVoteThatIsLostChangesNoEpoch) {
   EXPECT_EQ(one.raft->epoch(), LeaderEpoch(3));
 }
 
-TEST(RaftElection, AnAnswerThatNamesTheLeaderMakesAFollower) {
+TEST(RaftElection, FollowsLeaderNamedInVoteResponse) {
   One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt});
   one.Start();
   const SendVote asked = Of<SendVote>(one.PassTo(one.raft->deadline_ms()))[0];
@@ -145,18 +145,18 @@ TEST(RaftElection, AnAnswerThatNamesTheLeaderMakesAFollower) {
   EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kLeader);
 }
 
-TEST(RaftVote, IsPersistedWithItsDirectoryAndGivenOnceAnEpoch) {
+TEST(RaftVote, IsPersistedWithDirectoryIdAndGrantedOncePerEpoch) {
   One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt});
   one.Start();
   const Answered<VoteResponse> given =
       one.raft->Vote({VoterOf(2).key, LeaderEpoch(4), {}, false, one.config.local}, kNow);
   EXPECT_TRUE(given.response.granted);
   const ElectionState voted{LeaderEpoch(4), kNoNode, VoterOf(2).key};
-  ASSERT_EQ(given.effects.size(), 1u);  // epoch and vote at one go
+  ASSERT_EQ(given.effects.size(), 1u);  // The epoch and the vote are persisted together.
   EXPECT_EQ(std::get<PersistElection>(given.effects[0]).state, voted);
   EXPECT_TRUE(one.Votes(2, 4, false));
   EXPECT_FALSE(one.Votes(3, 4, false));
-  EXPECT_TRUE(one.Votes(3, 4, true));  // a pre-vote binds nobody
+  EXPECT_TRUE(one.Votes(3, 4, true));  // A pre-vote is not binding.
   EXPECT_TRUE(one.Votes(3, 5, false));
 }
 
@@ -169,7 +169,7 @@ TEST(RaftVote, IsRefusedToALogThatIsBehind) {
   EXPECT_TRUE(one.Votes(2, 5, false, {Offset(1), LeaderEpoch(4)}));
 }
 
-TEST(RaftVote, ErrorsOfRequests) {
+TEST(RaftVote, RejectsInvalidRequests) {
   One one(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, std::nullopt});
   one.Start();
   const auto error = [&](VoteRequest request) { return one.raft->Vote(request, kNow).response.error; };
@@ -187,7 +187,7 @@ TEST(RaftVote, AFollowerGrantsPreVotesOnlyWithoutAFetchFromItsLeader) {
   one.Start();
   one.Follow(3, 1);
   EXPECT_TRUE(one.Votes(2, 1, true));
-  EXPECT_FALSE(one.Votes(2, 1, false));  // the epoch has a leader
+  EXPECT_FALSE(one.Votes(2, 1, false));  // The epoch already has a leader.
   one.FetchFromLeader();
   EXPECT_FALSE(one.Votes(2, 1, true));
   one.Step(PeerGone{NodeId(3)});
@@ -201,7 +201,7 @@ TEST(RaftVote, RolesAfterARestart) {
   EXPECT_FALSE(led.Votes(2, 3, false));
   EXPECT_TRUE(led.Votes(2, 3, true));
   One stood(Voters({1, 2, 3}), {LeaderEpoch(3), kNoNode, VoterOf(1).key});
-  EXPECT_TRUE(Of<SendVote>(stood.Start()).empty());  // what it claimed to have may be lost
+  EXPECT_TRUE(Of<SendVote>(stood.Start()).empty());  // The former candidate may have lost records.
   EXPECT_FALSE(stood.Votes(2, 3, false));
   One followed(Voters({1, 2, 3}), {LeaderEpoch(3), NodeId(2), VoterOf(3).key});
   followed.Start();
@@ -209,9 +209,9 @@ TEST(RaftVote, RolesAfterARestart) {
   EXPECT_EQ(followed.raft->election().voted, VoterOf(3).key);
 }
 
-// ---- a leader that goes
+// ---- Leader failover
 
-TEST(RaftFailover, AFollowerOfADeadProcessStandsSoon) {
+TEST(RaftFailover, FollowerStartsElectionSoonAfterLeaderDies) {
   One one(Voters({1, 2, 3}));
   one.Start();
   one.Follow(3, 1);
@@ -223,10 +223,10 @@ TEST(RaftFailover, AFollowerOfADeadProcessStandsSoon) {
   EXPECT_LT(one.raft->deadline_ms(), kNow + 50);
   EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kBootstrapServer);
   const std::vector<SendVote> asked = Of<SendVote>(one.PassTo(one.raft->deadline_ms()));
-  ASSERT_EQ(asked.size(), 2u);  // also who seemed gone before may be back
+  ASSERT_EQ(asked.size(), 2u);  // A node that seemed dead may have restarted, so it is asked too.
   one.Step(PeerGone{NodeId(3)});
   EXPECT_EQ(one.raft->role(), Role::kProspective);
-  // Node 2 hasn't noticed, so this ends it; it tries again soon.
+  // Node 2 has not noticed the failure, so the pre-vote is lost. Node 1 retries soon.
   const KnownLeader leader{NodeId(3), LeaderEpoch(1), VoterOf(3).endpoints};
   one.Step(VoteAnswered{asked[0].to, asked[0].request, {RaftError::kNone, leader, false}});
   EXPECT_EQ(one.raft->role(), Role::kFollower);
@@ -234,7 +234,7 @@ TEST(RaftFailover, AFollowerOfADeadProcessStandsSoon) {
   EXPECT_EQ(one.raft->epoch(), LeaderEpoch(1));
 }
 
-TEST(RaftFailover, AFalseAlarmEndsWithAWordOfTheLeader) {
+TEST(RaftFailover, MessageFromLeaderCancelsFalseFailureReport) {
   One one(Voters({1, 2, 3}));
   one.Start();
   one.Follow(3, 1);
@@ -244,7 +244,7 @@ TEST(RaftFailover, AFalseAlarmEndsWithAWordOfTheLeader) {
   EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kLeader);
 }
 
-TEST(RaftFailover, AResignedLeaderThatNamesItselfStillGrants) {
+TEST(RaftFailover, CountsPreVoteOfResignedLeaderThatNamesItself) {
   One one(Voters({1, 2, 3}));
   one.Start();
   one.Follow(3, 1);
@@ -255,7 +255,7 @@ TEST(RaftFailover, AResignedLeaderThatNamesItselfStillGrants) {
   EXPECT_EQ(one.raft->role(), Role::kCandidate);
 }
 
-TEST(RaftFailover, AfterAFailedFetchSomebodyElseIsAskedOnce) {
+TEST(RaftFailover, AsksBootstrapServerOnceAfterFailedFetch) {
   One one(Voters({1, 2, 3}));
   one.Start();
   one.Follow(3, 1);
@@ -264,12 +264,12 @@ TEST(RaftFailover, AfterAFailedFetchSomebodyElseIsAskedOnce) {
   const KnownLeader leader{NodeId(3), LeaderEpoch(1), VoterOf(3).endpoints};
   one.Step(FetchAnswered{NodeId(2), {RaftError::kNotLeaderOrFollower, leader, kNoOffset, {}, {}}});
   EXPECT_EQ(one.raft->fetch_target().kind, Raft::FetchTarget::Kind::kLeader);
-  // The leader itself says that it leads no more.
+  // The leader itself responds that it is no longer the leader.
   one.Step(FetchAnswered{NodeId(3), {RaftError::kNotLeaderOrFollower, leader, kNoOffset, {}, {}}});
   EXPECT_LT(one.raft->deadline_ms(), kNow + 50);
 }
 
-TEST(RaftFailover, TheBestSuccessorOfAResignedLeaderStandsAtOnce) {
+TEST(RaftFailover, PreferredSuccessorStartsElectionImmediately) {
   One first(Voters({1, 2, 3}));
   first.Start();
   first.Follow(3, 1);
@@ -286,7 +286,7 @@ TEST(RaftFailover, TheBestSuccessorOfAResignedLeaderStandsAtOnce) {
   EXPECT_TRUE(second.Votes(2, 1, true));
 }
 
-TEST(RaftFailover, AStoppingLeaderNamesTheFurthestFirst) {
+TEST(RaftFailover, StoppingLeaderOrdersSuccessorsByLogEndOffset) {
   One one(Voters({1, 2, 3}));
   one.Lead();
   one.FetchBy(2, 0, 0);
@@ -314,11 +314,11 @@ TEST(RaftFailover, ALeaderThatCantWriteStepsDownAndMayLeadAgain) {
   EXPECT_LT(one.raft->deadline_ms(), INT64_MAX) << "it stands again, unlike one that stops";
 }
 
-TEST(RaftFailover, WhoCouldntWriteGivesOthersATurn) {
+TEST(RaftFailover, LeaderThatSteppedDownDelaysItsNextElection) {
   One one(Voters({1, 2, 3}));
   one.Lead();
   one.Step(StepDown{});
-  // Its successor can't write either, and names it.
+  // The successor cannot write either, and names node 1 as its preferred successor.
   const LeaderEpoch next = one.raft->epoch() + 1;
   one.Follow(2, next.value());
   (void)one.raft->EndQuorumEpoch({NodeId(2), next, {VoterOf(1).key, VoterOf(3).key}, {}}, one.now);
@@ -327,7 +327,7 @@ TEST(RaftFailover, WhoCouldntWriteGivesOthersATurn) {
   EXPECT_EQ(Of<SendVote>(one.PassTo(one.raft->deadline_ms())).size(), 2u);
 }
 
-TEST(RaftOfOne, WritesTheVotersWithTheFirstRecordThatThereIsRoomFor) {
+TEST(RaftOfOne, RetriesWritingVotersAfterFailedAppend) {
   One one(Voters({1}));
   one.config.voters_in_log = false;
   ASSERT_TRUE(std::get<AppendLeaderChange>(one.Start().back()).with_voters);

@@ -1,4 +1,5 @@
-// kraft.version 0 to 1, and what followers ask of their leader about themselves (KIP-853).
+// Tests the upgrade from kraft.version 0 to 1, and the requests with which a follower changes its own entry
+// in the voter set (KIP-853).
 #include <gtest/gtest.h>
 
 #include "broker/raft/test_raft_node.h"
@@ -14,7 +15,7 @@ VoterSet StaticVoters() {
   return voters;
 }
 
-// Leads; node 2 has all that it has.
+// The leader of a quorum with static voters.
 struct StaticLeader : One {
   StaticLeader() : One(StaticVoters()) {
     config.kraft_version = 0;
@@ -42,7 +43,7 @@ TEST(RaftUpgrade, NeedsToKnowAllVoters) {
   EXPECT_EQ(one.raft->UpdateVoter(VoterOf(4), one.now).response, RaftError::kVoterNotFound);
 }
 
-TEST(RaftUpgrade, WritesTheVotersAsTheyToldOfThemselves) {
+TEST(RaftUpgrade, WritesVotersAsReportedByUpdateVoter) {
   StaticLeader one;
   one.FetchBy(2, 1, 1);
   for (const int id : {2, 3}) one.raft->UpdateVoter(VoterOf(id), one.now);
@@ -60,7 +61,7 @@ TEST(RaftUpgrade, WritesTheVotersAsTheyToldOfThemselves) {
   const Effects committed = one.FetchBy(2, 2, 1).effects;
   ASSERT_EQ(Of<VoterChangeDone>(committed).size(), 1u);
   EXPECT_EQ(Of<VoterChangeDone>(committed)[0].error, RaftError::kNone);
-  // What was known of followers without directories is known of the voters.
+  // The progress that was recorded without directory ids carries over to the new voter keys.
   for (const ReplicaProgress& voter : one.raft->Voters(one.now)) {
     EXPECT_FALSE(voter.key.directory_id.is_zero());
     EXPECT_EQ(voter.log_end_offset.has_value(), voter.key.id != NodeId(3));
@@ -69,7 +70,7 @@ TEST(RaftUpgrade, WritesTheVotersAsTheyToldOfThemselves) {
   EXPECT_EQ(one.raft->RemoveVoter(VoterOf(3).key, one.now).response, RaftError::kNone);
 }
 
-TEST(RaftUpgrade, IsUndoneWithItsRecord) {
+TEST(RaftUpgrade, IsRevertedWhenItsRecordIsTruncated) {
   One one(StaticVoters());
   one.config.kraft_version = 0;
   one.Start();
@@ -82,7 +83,7 @@ TEST(RaftUpgrade, IsUndoneWithItsRecord) {
   EXPECT_TRUE(one.raft->TakeOwnChange(one.now).has_value());
 }
 
-TEST(RaftOwnChange, AStaticVoterTellsEachLeaderOnce) {
+TEST(RaftOwnChange, StaticVoterReportsToEachLeaderOnce) {
   One one(StaticVoters());
   one.config.kraft_version = 0;
   one.Start();
@@ -104,7 +105,7 @@ TEST(RaftOwnChange, AStaticVoterTellsEachLeaderOnce) {
   }
 }
 
-// What node 1, whose log says that `voters` vote, asks of node 2, which leads.
+// Returns the request that node 1 sends to the leader, node 2, when its log contains `voters`.
 std::optional<Raft::OwnChange> Asked(const VoterSet& voters, bool auto_join,
                                      std::vector<VoterEndpoint> endpoints = VoterOf(1).endpoints) {
   One one(voters);
@@ -116,7 +117,7 @@ std::optional<Raft::OwnChange> Asked(const VoterSet& voters, bool auto_join,
   return one.raft->TakeOwnChange(one.now);
 }
 
-TEST(RaftOwnChange, AVoterTellsWhereItHasMovedTo) {
+TEST(RaftOwnChange, VoterReportsChangedEndpoints) {
   EXPECT_FALSE(Asked(Voters({1, 2, 3}), true));
   const auto moved = Asked(Voters({1, 2, 3}), false, {{"CONTROLLER", "elsewhere", 9093}});
   ASSERT_TRUE(moved.has_value());
@@ -124,7 +125,7 @@ TEST(RaftOwnChange, AVoterTellsWhereItHasMovedTo) {
   EXPECT_EQ(moved->voter.endpoints[0].host, "elsewhere");
 }
 
-TEST(RaftOwnChange, AControllerJoinsByItself) {
+TEST(RaftOwnChange, ControllerJoinsAutomatically) {
   EXPECT_FALSE(Asked(Voters({2, 3}), false));
   EXPECT_FALSE(Asked(Voters({2, 3}), true, {})) << "a broker isn't reached as a controller";
   const auto joins = Asked(Voters({2, 3}), true);

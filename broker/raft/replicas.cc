@@ -10,7 +10,8 @@ constexpr int64_t kObserverSessionMs = 5 * 60 * 1000;
 constexpr size_t kMaxTrackedReplicas = 2000;
 constexpr int64_t kCaughtUpWithinMs = 60 * 60 * 1000;
 
-// The voter that `key` speaks for. With kraft.version 0 voters have no directory: the id alone says it.
+// Returns the voter that `key` identifies, or null. With kraft.version 0, voters have no directory id and the
+// node id is sufficient.
 const Voter* VoterOf(const VoterSet& voters, const ReplicaKey& key) {
   const Voter* voter = voters.Find(key.id);
   if (voter == nullptr) return nullptr;
@@ -74,12 +75,12 @@ void Replicas::Fetched(const VoterSet& voters, const ReplicaKey& key, Offset off
   if (offset >= leader_end) {
     progress.last_caught_up_ms = now_ms;
   } else if (progress.leader_end_then > Offset(0) && offset >= progress.leader_end_then) {
-    // It has reached what was the end when it asked before.
+    // The replica has reached the log end offset of its previous fetch, so it was caught up as of that time.
     progress.last_caught_up_ms = std::max(progress.last_caught_up_ms, progress.last_fetch_ms);
   }
   progress.leader_end_then = leader_end;
   progress.last_fetch_ms = std::max(progress.last_fetch_ms, now_ms);
-  // It may be less than before: a replica that was stopped before its disk had all of it.
+  // The offset can decrease if the replica crashed before it had flushed all of its records.
   progress.end = offset;
   CountForMajority(voters, key, now_ms);
 }

@@ -1,5 +1,7 @@
-// What a leader knows of those who fetch from it: how far each of them is, and whether a majority of the
-// voters is still there (check-quorum). Pure.
+// Replicas tracks, on the leader, the replication progress of each voter and observer. It also tracks whether
+// a majority of the voters is still fetching (check-quorum).
+//
+// The class performs no I/O and is not thread-safe. Times are milliseconds on a monotonic clock.
 #pragma once
 
 #include <cstdint>
@@ -12,43 +14,49 @@
 
 namespace dohle::raft {
 
-// What DescribeQuorum (KIP-836) says of one replica.
+// The state of one replica as DescribeQuorum reports it (KIP-836).
 struct ReplicaProgress {
   ReplicaKey key;
   std::optional<Offset> log_end_offset;
-  int64_t last_fetch_ms = -1;  // monotonic; -1: never
+  int64_t last_fetch_ms = -1;  // -1 if the replica has never fetched.
   int64_t last_caught_up_ms = -1;
 };
 
 class Replicas {
  public:
-  // `timeout_ms`: how long a majority may be silent.
+  // `local` is the leader. `timeout_ms` is how long it may go without fetches from a majority of the voters.
   Replicas(ReplicaKey local, int64_t timeout_ms, int64_t now_ms);
 
-  // `key` has asked for what is at `offset`, so it has all before; the log ends at `leader_end`.
+  // Records a fetch by the replica `key` at `offset`, which acknowledges all earlier records. `leader_end` is
+  // the leader's log end offset.
   void Fetched(const VoterSet& voters, const ReplicaKey& key, Offset offset, Offset leader_end,
                int64_t now_ms);
-  // A sign of life of a replica that says nothing of how far it is.
+  // Records contact with a replica for check-quorum, without changing its replication progress.
   void Heard(const VoterSet& voters, const ReplicaKey& key, int64_t now_ms);
-  // Voters have got directories that had none (kraft.version 0 to 1): what is known of them stays known.
+  // Carries the progress of each voter over to its new key after the upgrade to kraft.version 1 has given the
+  // voters directory ids.
   void TakeDirectories(const VoterSet& voters);
-  // The leader was the only voter, so that nobody was missed, and isn't any more.
+  // Restarts the check-quorum timer. Call it when the leader stops being the only voter, because the timer
+  // was not maintained until then.
   void ExpectMajority(int64_t now_ms);
 
-  // Up to where `needed` of the voters have the log; kNoOffset if that isn't known. `local_end` counts if
-  // the leader is a voter.
+  // Returns the largest offset that at least `needed` voters have reached, or kNoOffset if there is none yet.
+  // `local_end` is the leader's own offset, which counts only if the leader is a voter.
   Offset ReplicatedTo(const VoterSet& voters, size_t needed, Offset local_end) const;
-  // An observer that has been at the end of the log, and isn't away for long since.
+  // Returns whether `key` is an observer that has caught up at least once and has fetched within the last
+  // hour.
   bool IsCaughtUpObserver(const VoterSet& voters, const ReplicaKey& key, int64_t now_ms) const;
-  // When the majority counts as lost; INT64_MAX if the leader is all of it.
+  // Returns the time at which the leader must resign unless a majority fetches first. Returns INT64_MAX if
+  // the leader is the only voter.
   int64_t majority_deadline_ms(const VoterSet& voters) const;
+  // Returns the time of the voter's last fetch, or -1 if it has not fetched.
   int64_t LastFetchMs(const VoterSet& voters, const ReplicaKey& voter) const;
 
-  // The other voters, the furthest first: who should lead next.
+  // Returns the other voters as preferred successors, in descending order of their log end offsets.
   std::vector<ReplicaKey> Successors(const VoterSet& voters) const;
   std::vector<ReplicaProgress> DescribeVoters(const VoterSet& voters, Offset log_end, int64_t now_ms) const;
   std::vector<ReplicaProgress> DescribeObservers(const VoterSet& voters, int64_t now_ms) const;
-  // Observers that haven't been seen for long.
+  // Removes the observers that have not fetched for five minutes.
   void ForgetSilent(const VoterSet& voters, int64_t now_ms);
 
  private:
@@ -56,18 +64,19 @@ class Replicas {
     Offset end;
     int64_t last_fetch_ms = -1;
     int64_t last_caught_up_ms = -1;
-    Offset leader_end_then = kNoOffset;
+    Offset leader_end_then = kNoOffset;  // The leader's log end offset at the last fetch.
   };
 
   const Progress* Find(const ReplicaKey& key) const;
-  // An observer is here on another disk: what it had on the last one isn't there to become a voter.
+  // Removes the observers with the node id `id`. It is called when that node fetches with a new directory id,
+  // so that the progress of its old disk cannot qualify it as a voter.
   void ForgetEarlierDisks(const VoterSet& voters, NodeId id);
   void CountForMajority(const VoterSet& voters, const ReplicaKey& key, int64_t now_ms);
 
   ReplicaKey local_;
   int64_t timeout_ms_;
   int64_t majority_deadline_ms_;
-  std::set<NodeId> heard_;  // voters, since the majority was last seen
+  std::set<NodeId> heard_;  // The voters that have fetched since the check-quorum timer was last reset.
   std::map<ReplicaKey, Progress> progress_;
 };
 

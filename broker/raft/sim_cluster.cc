@@ -89,7 +89,7 @@ bool SimCluster::RunUntil(const std::function<bool()>& condition, int64_t within
   return true;
 }
 
-// ---- processes
+// ---- Starting and stopping nodes
 
 void SimCluster::Start(NodeId id) {
   Node& node = At(id);
@@ -134,7 +134,7 @@ void SimCluster::Kill(NodeId id) {
   if (!node.raft.has_value()) return;
   node.raft.reset();
   ++node.incarnation;
-  // Some of what was written may have reached the disk by itself.
+  // The operating system may have written back some of the unflushed records.
   const Offset kept(Random(node.log.flushed().value(), node.log.End().offset.value()));
   Trace(fmt::format("node {} is killed: keeps {} of {} records", id.value(), kept.value(),
                     node.log.End().offset.value()));
@@ -169,7 +169,7 @@ void SimCluster::FalseAlarm(NodeId at, NodeId gone) {
   Settle(node);
 }
 
-// ---- the driver's part
+// ---- The simulated driver
 
 void SimCluster::Step(Node& node, const Input& input) { Perform(node, node.raft->Step(input, now_ms_)); }
 
@@ -252,7 +252,7 @@ void SimCluster::TellVoters(Node& node) {
   Step(node, VotersChanged{voters, offset, KraftVersionOf(voters)});
 }
 
-// Static voters have no directories.
+// Static voters have no directory ids.
 int16_t SimCluster::KraftVersionOf(const VoterSet& voters) {
   return !voters.voters.empty() && voters.voters.front().key.directory_id.is_zero() ? 0 : 1;
 }
@@ -320,7 +320,7 @@ bool SimCluster::AllVotersAgree() const {
 void SimCluster::TakeSnapshot(NodeId id) {
   Node& node = At(id);
   if (!node.raft.has_value() || node.raft->high_watermark() <= node.log.StartOffset()) return;
-  // Not what it fetches at the moment.
+  // Do not take a snapshot while a fetch response is being applied.
   if (node.brought.empty()) node.log.TakeSnapshot(node.raft->high_watermark());
 }
 

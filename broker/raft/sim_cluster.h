@@ -1,6 +1,6 @@
-// For tests: a quorum of simulated nodes under a virtual clock and a network that delays, loses, duplicates
-// and reorders. Each node is a Raft with the driver's part done in memory. Deterministic: all chance comes
-// from one seed.
+// SimCluster simulates a quorum for tests. It has a virtual clock, and a network that delays, loses,
+// duplicates and reorders messages. Each node is a Raft object with an in-memory driver. All randomness comes
+// from one seed, so every run is reproducible. The class is not thread-safe.
 #pragma once
 
 #include <deque>
@@ -23,27 +23,27 @@ namespace dohle::raft {
 struct SimOptions {
   uint64_t seed = 1;
   int nodes = 3;
-  int voters = 3;              // nodes 1 to `voters`; the others begin as observers
-  bool static_voters = false;  // kraft.version 0, until it is raised
-  bool auto_join = false;      // who is no voter makes itself one
+  int voters = 3;              // Nodes 1 to `voters` start as voters, and the others as observers.
+  bool static_voters = false;  // Whether the quorum starts with kraft.version 0.
+  bool auto_join = false;      // Whether observers add themselves to the voter set.
   RaftRules rules;
   bool flush_before_ack = true;
-  bool tells_gone = true;  // connections of a dead process are seen to be reset
+  bool tells_gone = true;  // Whether the other nodes get PeerGone when a process dies.
   int64_t fetch_wait_ms = 50;
   bool traced = false;
 };
 
-// Of a link; changed at any time.
+// The behaviour of all network links and disks. A test may change it at any time.
 struct SimNetwork {
   int64_t min_delay_ms = 1;
   int64_t max_delay_ms = 3;
   double loss = 0;
   double duplicates = 0;
-  int64_t min_sync_ms = 1;  // of a disk
+  int64_t min_sync_ms = 1;  // The range of the duration of a disk sync.
   int64_t max_sync_ms = 4;
 };
 
-// The voter that node `id` is or may become, on its `disk`-th disk.
+// Returns the voter entry of node `id` after its disk has been replaced `disk` times.
 Voter SimVoter(NodeId id, uint64_t disk = 0);
 
 class SimCluster {
@@ -53,21 +53,23 @@ class SimCluster {
 
   void Start(NodeId id);
   void StartAll();
-  // At once, with the loss of what isn't on its disk.
+  // Crashes the node immediately. It loses a random part of its unflushed records.
   void Kill(NodeId id);
-  void Stop(NodeId id);  // Resign, then what remains of it is killed
+  // Shuts the node down gracefully: it resigns, and is killed after a random delay.
+  void Stop(NodeId id);
+  // Drops all messages in one direction until Heal() is called.
   void Cut(NodeId from, NodeId to) { cut_.insert({from, to}); }
   void Heal() { cut_.clear(); }
-  // A connection was reset though the process lives.
+  // Tells node `at` that node `gone` is dead, whether or not that is true.
   void FalseAlarm(NodeId at, NodeId gone);
-  // Whoever takes itself for a leader: appends a record of a client.
+  // Appends a client record on node `id` if that node considers itself the leader.
   void Write(NodeId id);
   RaftError AddVoter(NodeId leader, NodeId added);
   RaftError RemoveVoter(NodeId leader, NodeId removed);
   RaftError RaiseKraftVersion(NodeId leader);
-  // Killed, to come back with an empty disk.
+  // Kills the node and gives it an empty disk with a new directory id.
   void ReplaceDisk(NodeId id);
-  // All voters are up, follow the leader of the largest epoch and have all that it has, committed.
+  // Returns whether all voters are running, follow the latest leader, and have committed its whole log.
   bool AllVotersAgree() const;
   void TakeSnapshot(NodeId id);
 
@@ -77,7 +79,8 @@ class SimCluster {
   bool is_up(NodeId id) const;
   const Raft& raft(NodeId id) const;
   const SimLog& log(NodeId id) const;
-  std::optional<NodeId> leader() const;  // of the largest epoch
+  // Returns the leader with the largest epoch, if there is one.
+  std::optional<NodeId> leader() const;
   std::vector<NodeId> ids() const;
   const SimOptions& options() const { return options_; }
   int64_t now_ms() const { return now_ms_; }
@@ -90,7 +93,8 @@ class SimCluster {
   SimChecks& checks() { return checks_; }
   const std::optional<std::string>& violation() const { return checks_.violation(); }
   const std::string& trace() const { return trace_; }
-  int64_t Random(int64_t from, int64_t to);  // both inclusive
+  // Returns a random number between `from` and `to`, inclusive.
+  int64_t Random(int64_t from, int64_t to);
   bool Chance(double p);
 
  private:
@@ -101,17 +105,17 @@ class SimCluster {
 
     NodeId id;
     uint64_t disk = 0;
-    // On its disk.
+    // The state that survives a crash.
     SimLog log;
     ElectionState election;
-    // In its memory.
+    // The volatile state.
     Offset applied = kNoOffset;
     std::optional<Raft> raft;
     uint64_t incarnation = 0;
     bool flushing = false;
     Offset flush_target{0};
-    int64_t sync_ms = 0;  // that what is sent now has to wait for
-    uint64_t fetch = 0;   // the newest; an answer to an older one is dropped
+    int64_t sync_ms = 0;  // The disk sync time that delays the messages sent in this step.
+    uint64_t fetch = 0;   // The number of the latest fetch. Responses to older fetches are dropped.
     bool fetching = false;
     Raft::FetchTarget fetching_from;
     std::vector<SimRecord> brought;
@@ -140,7 +144,7 @@ class SimCluster {
     }
   };
   Node& At(NodeId id);
-  // As long as this incarnation of the node lives.
+  // Schedules `run` after a delay. It is skipped if the node has been killed or restarted by then.
   void After(int64_t delay_ms, Node& node, std::function<void(Node&)> run);
   void AtMs(int64_t at_ms, std::function<void()> run);
   void Step(Node& node, const Input& input);
@@ -150,7 +154,9 @@ class SimCluster {
   void Send(Node& node, const SendVote& send);
   void Send(Node& node, const SendBeginQuorumEpoch& send);
   void Send(Node& node, const SendEndQuorumEpoch& send);
-  void Settle(Node& node);  // timers, fetches, checks, after anything has happened to it
+  // Runs the checks, reschedules the timer and starts the next fetch. It is called after every event on a
+  // node.
+  void Settle(Node& node);
   void Append(Node& node, SimRecord record);
   void StartFlush(Node& node);
   void OnFlushed(Node& node, Offset target);
@@ -168,7 +174,8 @@ class SimCluster {
   void TraceRole(Node& node);
   void Trace(const std::string& line);
 
-  // Sends a request and its answer over the network; `failed` if none comes in time.
+  // Sends a request to the node `to`, where `serve` handles it. Calls `answered` with the response, or
+  // `failed` if no response arrives in time.
   template <typename Answer>
   void Call(Node& from, NodeId to, int64_t extra_ms, std::function<Answer(Node&)> serve,
             std::function<void(Node&, const Answer&)> answered, std::function<void(Node&)> failed);
@@ -177,7 +184,7 @@ class SimCluster {
   SimNetwork network_;
   SimChecks checks_;
   raft::Chance chance_;
-  VoterSet configured_;  // what a node with an empty disk takes for the voters
+  VoterSet configured_;  // The voter set that a node with an empty disk starts with.
   std::map<NodeId, std::unique_ptr<Node>> nodes_;
   std::set<std::pair<NodeId, NodeId>> cut_;
   std::priority_queue<Event, std::vector<Event>, Later> queue_;

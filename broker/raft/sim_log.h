@@ -1,4 +1,4 @@
-// For tests: the replicated log as a vector, with what of it is on the disk.
+// SimLog is an in-memory replicated log for tests. It also tracks which records have been flushed.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@ namespace dohle::raft {
 struct SimRecord {
   LeaderEpoch epoch{0};
   uint64_t value = 0;
-  std::optional<VoterSet> voters;  // a KRaftVoters record
+  std::optional<VoterSet> voters;  // Set for a KRaftVoters record.
 
   friend bool operator==(const SimRecord&, const SimRecord&) = default;
 };
@@ -33,24 +33,25 @@ class SimLog : public LogView {
   std::optional<OffsetAndEpoch> EarliestSnapshot() const override { return snapshot_.id; }
   OffsetAndEpoch EndOffsetForEpoch(LeaderEpoch epoch) const override;
 
-  // At offsets from StartOffset() to End().
+  // Returns the record at `offset`, which must be at least StartOffset() and below the log end offset.
   const SimRecord& At(Offset offset) const;
   LeaderEpoch EpochBefore(Offset offset) const;
   void Append(SimRecord record) { records_.push_back(std::move(record)); }
   void TruncateTo(Offset offset);
-  // What is below `offset`, which is committed, becomes a snapshot.
+  // Replaces the records below `offset`, which must be committed, with a snapshot.
   void TakeSnapshot(Offset offset);
   void Install(const SimSnapshot& snapshot);
   const SimSnapshot& snapshot() const { return snapshot_; }
 
-  // The newest record of voters below `offset`, and where it stands: kNoOffset if it is the snapshot's.
+  // Returns the latest voter set below `offset` and the offset of its record. The returned offset is
+  // kNoOffset if the voter set comes from the snapshot.
   std::pair<VoterSet, Offset> VotersBefore(Offset offset) const;
 
   Offset flushed() const { return flushed_; }
   void Flush(Offset offset) { flushed_ = std::max(flushed_, std::min(offset, End().offset)); }
 
  private:
-  SimSnapshot snapshot_;  // the log begins behind it
+  SimSnapshot snapshot_;  // The log starts at the end of this snapshot.
   std::vector<SimRecord> records_;
   Offset flushed_{0};
 };

@@ -1,4 +1,4 @@
-// The part of SimCluster that sends: elections, fetches, snapshots.
+// The part of SimCluster that sends messages for elections, fetches and snapshots.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -24,7 +24,8 @@ void SimCluster::Call(Node& from, NodeId to, int64_t extra_ms, std::function<Ans
   const int copies = Chance(network_.duplicates) ? 2 : 1;
   for (int i = 0; i < copies; ++i) {
     if (Chance(network_.loss)) continue;
-    // What was sent arrives even if its sender dies; answers reach only the process that asked.
+    // A request is delivered even if its sender dies. A response only reaches the process that sent the
+    // request.
     auto answer_to = [this, &from, incarnation = from.incarnation](int64_t delay_ms, auto run) {
       if (from.incarnation == incarnation && from.raft.has_value()) After(delay_ms, from, run);
     };
@@ -180,7 +181,7 @@ void SimCluster::OnFetchAnswer(Node& node, NodeId from, uint64_t fetch, const Fe
   node.brought = answer.records;
   Step(node, FetchAnswered{from, answer.response});
   node.brought.clear();
-  if (node.fetch != fetch) return;  // of a snapshot, now
+  if (node.fetch != fetch) return;  // The response has started a snapshot fetch.
   const bool more = !answer.records.empty() || answer.response.diverging.has_value();
   After(more ? 0 : Random(1, options_.fetch_wait_ms), node, [fetch](Node& n) {
     if (n.fetch == fetch) n.fetching = false;

@@ -1,4 +1,4 @@
-// For tests: one node of a quorum, which is told by hand what its driver and the others would tell it.
+// A test fixture with a single Raft node. The test plays the roles of the driver and of the other nodes.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -25,7 +25,7 @@ inline VoterSet Voters(std::initializer_list<int> ids) {
   return voters;
 }
 
-// The effects of one kind, in order.
+// Returns the effects of type T, in order.
 template <typename T>
 std::vector<T> Of(const Effects& effects) {
   std::vector<T> found;
@@ -35,7 +35,7 @@ std::vector<T> Of(const Effects& effects) {
   return found;
 }
 
-// Node 1 and what it is told. Its log holds `records` of the given epochs.
+// The node under test, which has the id 1. Its log starts with one record for each element of `epochs`.
 struct One {
   explicit One(VoterSet voters, ElectionState persisted = {}, std::vector<int> epochs = {}) : log(voters) {
     for (const int epoch : epochs) log.Append({LeaderEpoch(epoch), 0, std::nullopt});
@@ -57,7 +57,7 @@ struct One {
     now = ms;
     return raft->Step(TimePassed{}, now);
   }
-  // As the leader of its next epoch, elected by node 2; its first record is on the disk.
+  // Starts the node, makes it the leader of the next epoch with node 2's vote, and flushes its first record.
   void Lead() {
     Start();
     PassTo(raft->deadline_ms());

@@ -7,7 +7,8 @@
 namespace dohle::raft {
 namespace {
 
-// quorum-state names ids as signed 32-bit numbers; anything else isn't ours.
+// All numbers in `quorum-state` are signed 32-bit integers, so any other value means that the file is
+// corrupt.
 StatusOr<int32_t> Int32Member(const FlatJson& json, std::string_view name) {
   const std::optional<int64_t> value = json.Int(name);
   if (!value.has_value() || *value < INT32_MIN || *value > INT32_MAX) {

@@ -1,4 +1,4 @@
-// The words of the KRaft quorum (KIP-595, KIP-853). Plain values.
+// The basic value types of the KRaft quorum (KIP-595, KIP-853).
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,8 @@
 
 namespace dohle::raft {
 
-// Names the end of a prefix of the log: `offset` is exclusive, `epoch` that of the last record before it.
+// Identifies the end of a prefix of the log. `offset` is exclusive, and `epoch` is the epoch of the last
+// record before it.
 struct OffsetAndEpoch {
   Offset offset{0};
   LeaderEpoch epoch{0};
@@ -20,8 +21,8 @@ struct OffsetAndEpoch {
   friend auto operator<=>(const OffsetAndEpoch&, const OffsetAndEpoch&) = default;
 };
 
-// A replica of the metadata log: a node and the directory that holds its log (KIP-853). A zero directory id
-// means «not known», as with kraft.version 0.
+// Identifies a replica of the metadata log by its node and by the directory that holds the log (KIP-853). A
+// zero directory id means that the directory is unknown, as with kraft.version 0.
 struct ReplicaKey {
   NodeId id = kNoNode;
   DirectoryId directory_id;
@@ -30,7 +31,7 @@ struct ReplicaKey {
 };
 
 struct VoterEndpoint {
-  std::string name;  // of the listener
+  std::string name;  // The listener name.
   std::string host;
   uint16_t port = 0;
 
@@ -40,18 +41,20 @@ struct VoterEndpoint {
 struct Voter {
   ReplicaKey key;
   std::vector<VoterEndpoint> endpoints;
-  int16_t min_kraft_version = 0;  // the kraft.version levels that the voter supports
+  int16_t min_kraft_version = 0;  // The range of kraft.version levels that the voter supports.
   int16_t max_kraft_version = 1;
 
   friend bool operator==(const Voter&, const Voter&) = default;
 };
 
-// Who may vote, sorted by node id; what a KRaftVoters record carries.
+// The voters of the quorum, sorted by node id. A KRaftVoters record stores this set.
 struct VoterSet {
   std::vector<Voter> voters;
 
+  // Returns the voter with the node id `id`, or null.
   const Voter* Find(NodeId id) const;
-  // A voter of that id whose directory id is the same, or unknown on one of the sides.
+  // Returns whether a voter has the node id and directory id of `key`. An unknown directory id on either side
+  // matches any directory id.
   bool Contains(const ReplicaKey& key) const;
   bool IsOnlyVoter(const ReplicaKey& key) const { return voters.size() == 1 && Contains(key); }
   size_t majority() const { return voters.size() / 2 + 1; }
@@ -59,7 +62,7 @@ struct VoterSet {
   friend bool operator==(const VoterSet&, const VoterSet&) = default;
 };
 
-// What a node must not forget: the file `quorum-state`.
+// The election state that must survive a restart. It is stored in the file `quorum-state`.
 struct ElectionState {
   LeaderEpoch epoch{0};
   NodeId leader_id = kNoNode;
@@ -68,9 +71,10 @@ struct ElectionState {
   friend bool operator==(const ElectionState&, const ElectionState&) = default;
 };
 
-// The content of `quorum-state`, data_version 1 for kraft.version 1 and data_version 0 for kraft.version 0.
+// Returns the content of the file `quorum-state`. The file has data_version 0 for kraft.version 0, and
+// data_version 1 for kraft.version 1.
 std::string FormatQuorumState(const ElectionState& state, int16_t kraft_version);
-// Reads either version. kDataLoss if it isn't such a file.
+// Parses either version of the file `quorum-state`. Returns kDataLoss if the content is malformed.
 StatusOr<ElectionState> ParseQuorumState(std::string_view content);
 
 }  // namespace dohle::raft

@@ -9,7 +9,7 @@ namespace {
 
 const DirectoryId kDirectory{7, 9};
 
-TEST(QuorumState, IsWhatKafkaWrites) {
+TEST(QuorumState, MatchesKafkaFormat) {
   const ElectionState leader{LeaderEpoch(1), NodeId(1), std::nullopt};
   const std::string text =
       R"({"leaderId":1,"leaderEpoch":1,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1})";
@@ -27,14 +27,14 @@ TEST(QuorumState, ReadsVersion0AndRoundTrips) {
   EXPECT_EQ(old->leader_id, NodeId(2));
   const ElectionState voted{LeaderEpoch(3), kNoNode, ReplicaKey{NodeId(1), kDirectory}};
   EXPECT_EQ(*ParseQuorumState(FormatQuorumState(voted, 1)), voted);
-  // Kafka refuses version 0 without any of its fields.
+  // Kafka rejects a version 0 file if any of these fields is missing.
   EXPECT_EQ(
       FormatQuorumState({LeaderEpoch(7), NodeId(2), std::nullopt}, 0),
       R"({"clusterId":"","leaderId":2,"leaderEpoch":7,"votedId":-1,"appliedOffset":0,"currentVoters":[],)"
       R"("data_version":0})");
 }
 
-TEST(QuorumState, RefusesDamage) {
+TEST(QuorumState, RejectsMalformedContent) {
   for (const char* damaged :
        {"", "{", "{}", "[]", R"({"leaderId":1})",
         R"({"leaderId":1,"leaderEpoch":1,"votedId":-1,"data_version":2})",
