@@ -1,4 +1,4 @@
-// Tables as text for terminals.
+// Formats tables as plain text for terminals.
 #pragma once
 
 #include <string>
@@ -8,8 +8,9 @@ namespace dohle {
 
 using TextRow = std::vector<std::string>;
 
-// A line a row. Columns are as wide as their widest cell, in bytes, and two blanks apart; nothing fills up
-// behind a row's last cell. Rows may have different numbers of cells.
+// Returns the table with one line for each row. Each column is as wide as its widest cell, measured in bytes,
+// and columns are separated by two spaces. The last cell of a row is not padded. Rows may have different
+// numbers of cells.
 std::string AlignedText(const std::vector<TextRow>& rows);
 
 }  // namespace dohle

@@ -1,5 +1,5 @@
-// DOHLE_CHECK(condition): for our own bugs only, never for bytes from outside. Prints where and what, then
-// aborts.
+// DOHLE_CHECK(condition) prints the location and the condition and aborts if the condition is false. It is
+// active in all builds. Use it only to detect programming errors, never to validate external input.
 #pragma once
 
 namespace dohle::internal {

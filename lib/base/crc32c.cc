@@ -10,7 +10,7 @@
 namespace dohle {
 namespace {
 
-// Below this length the plain instruction loop beats the set-up of ISA-L's folding.
+// Below this length, a plain SSE4.2 loop is faster than ISA-L, which has a higher setup cost.
 constexpr size_t kShort = 512;
 
 #if defined(__x86_64__)
@@ -36,7 +36,7 @@ constexpr bool kHasCrcInstruction = false;
 uint32_t Crc32cExtend(uint32_t crc, std::string_view data) {
   uint32_t state = ~crc;
   if (data.size() < kShort && kHasCrcInstruction) return ~ExtendShort(state, data.data(), data.size());
-  // ISA-L wants a mutable pointer and an int length but writes nothing.
+  // ISA-L takes a mutable pointer but does not write through it. Its length is an int, hence the chunks.
   auto* bytes = reinterpret_cast<unsigned char*>(const_cast<char*>(data.data()));
   size_t left = data.size();
   constexpr size_t kMost = size_t{1} << 30;

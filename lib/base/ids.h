@@ -1,4 +1,4 @@
-// The identifiers of Kafka's world as types. Widths are those of the protocol.
+// Distinct types for Kafka's numeric identifiers. Each type has the same width as in the Kafka protocol.
 #pragma once
 
 #include <cstdint>
@@ -9,13 +9,18 @@
 
 namespace dohle {
 
-using Offset = StrongInt<struct OffsetTag, int64_t>;                  // position of a record in a partition
-using NodeId = StrongInt<struct NodeIdTag, int32_t>;                  // a broker or controller, `node.id`
-using PartitionIndex = StrongInt<struct PartitionIndexTag, int32_t>;  // a partition within its topic
-using LeaderEpoch = StrongInt<struct LeaderEpochTag, int32_t>;        // of a partition or of the quorum
-using PartitionEpoch =
-    StrongInt<struct PartitionEpochTag, int32_t>;               // changes with every ISR or leader change
-using BrokerEpoch = StrongInt<struct BrokerEpochTag, int64_t>;  // offset of the broker's registration record
+// The position of a record in a partition.
+using Offset = StrongInt<struct OffsetTag, int64_t>;
+// The `node.id` of a broker or controller.
+using NodeId = StrongInt<struct NodeIdTag, int32_t>;
+// The number of a partition within its topic.
+using PartitionIndex = StrongInt<struct PartitionIndexTag, int32_t>;
+// The leader epoch of a partition or of the metadata quorum.
+using LeaderEpoch = StrongInt<struct LeaderEpochTag, int32_t>;
+// The version of a partition's state. It increases with every change of the leader or the ISR.
+using PartitionEpoch = StrongInt<struct PartitionEpochTag, int32_t>;
+// The offset of the broker's registration record in the metadata log.
+using BrokerEpoch = StrongInt<struct BrokerEpochTag, int64_t>;
 using ProducerId = StrongInt<struct ProducerIdTag, int64_t>;
 using ProducerEpoch = StrongInt<struct ProducerEpochTag, int16_t>;
 
@@ -24,7 +29,7 @@ inline constexpr LeaderEpoch kNoLeaderEpoch{-1};
 inline constexpr ProducerId kNoProducerId{-1};
 inline constexpr Offset kNoOffset{-1};
 
-// Names one partition of the cluster by topic name, as directories on disk and old requests do.
+// Identifies a partition by topic name, as log directories and older request versions do.
 struct TopicPartition {
   std::string topic;
   PartitionIndex partition;
@@ -37,7 +42,7 @@ struct TopicPartition {
   }
 };
 
-// "topic-0": the form of directory names, logs and messages.
+// Returns a string such as "topic-0", which is the form used in directory names and messages.
 inline std::string ToString(const TopicPartition& tp) {
   return tp.topic + "-" + std::to_string(tp.partition.value());
 }

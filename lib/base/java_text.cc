@@ -131,7 +131,7 @@ std::optional<double> ParseJavaDurationSeconds(std::string_view text) {
   if (!TakeOneOf(text, "pP")) return std::nullopt;
   double seconds = 0;
   bool complete = TakeDurationComponent(text, "dD", 86400, &seconds);
-  // Java refuses a capital T that nothing follows, but it overlooks a small one.
+  // Java rejects a trailing "T", but accepts a trailing "t".
   if (text == "T") return std::nullopt;
   if (TakeOneOf(text, "tT")) {
     complete |= TakeDurationComponent(text, "hH", 3600, &seconds);

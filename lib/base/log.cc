@@ -67,7 +67,7 @@ void Write(Level level, std::string_view module, std::string_view message) {
   message = message.substr(0, kMaxMessageBytes);
   spdlog::logger& logger = Logger();
   if (g_form.load(std::memory_order_relaxed) == Form::kJson) {
-    // The time is put in by the pattern; JSON's own escaping keeps the event on one line.
+    // The spdlog pattern adds the time. JSON escaping keeps the event on one line.
     nlohmann::json text = message;
     nlohmann::json from = module;
     constexpr auto kReplace = nlohmann::json::error_handler_t::replace;

@@ -1,9 +1,10 @@
-// The log: one line an event, with a level, the module that speaks and the message. Any thread.
+// The diagnostic log of the process. Each event is one line with a level, a module name and a message.
 //
 //   log::Info("storage", "recovered {} segments of {}", n, ToString(tp));
 //
-// A message says what happened to what, and on a warning or an error what to do about it. spdlog stands
-// behind it and is included in log.cc only.
+// A message should state what happened to which object. A warning or an error should also state what to do
+// about it. All functions are thread-safe unless noted otherwise. The implementation uses spdlog, which only
+// log.cc includes.
 #pragma once
 
 #include <fmt/core.h>
@@ -15,14 +16,17 @@ namespace dohle::log {
 enum class Level { kDebug, kInfo, kWarning, kError };
 enum class Form { kText, kJson };
 
-// Before these are called the log writes text at level info to standard output. Not thread-safe, but for
-// SetLevel: call at start.
+// Sets the lowest level that is written. The default is kInfo.
 void SetLevel(Level level);
+// Selects the output format. The default is kText. This function is not thread-safe, so call it at startup.
 void SetForm(Form form);
-void SetProgramToStderr();  // for commands whose standard output is their result
+// Sends the log to standard error instead of standard output, for commands that print a result. Call it at
+// startup.
+void SetProgramToStderr();
 
-Level CurrentLevel();  // any thread
+Level CurrentLevel();
 bool Enabled(Level level);
+// Writes one line without checking the level. Messages longer than 16 KiB are truncated.
 void Write(Level level, std::string_view module, std::string_view message);
 
 template <typename... Args>

@@ -13,8 +13,8 @@ namespace dohle::metrics {
 
 namespace {
 
-constexpr uint32_t kHistogramCells =
-    Histogram::kBuckets + 1;  // the buckets, and the sum of what was recorded
+// A histogram has one cell for each bucket and one for the sum of the recorded values.
+constexpr uint32_t kHistogramCells = Histogram::kBuckets + 1;
 constexpr int64_t kWindowMs = 60000;
 
 using Buckets = std::array<uint64_t, kHistogramCells>;
@@ -25,7 +25,7 @@ uint64_t CountOf(const Buckets& buckets) {
   return count;
 }
 
-// The value below which a part `quantile` of what `now` has more than `before` lies.
+// Returns the given quantile of the values that were recorded between the snapshots `before` and `now`.
 double QuantileOf(const Buckets& now, const Buckets& before, double quantile) {
   uint64_t count = 0;
   for (uint32_t i = 0; i < Histogram::kBuckets; ++i) count += now[i] - before[i];
@@ -48,7 +48,7 @@ double QuantileOf(const Buckets& now, const Buckets& before, double quantile) {
 
 struct Family;
 
-// Quantiles are over what came since `before`, which is one to two windows old.
+// Quantiles cover the values recorded since the snapshot `before`, which is one to two windows old.
 struct Window {
   Buckets before{};
   Buckets next{};
@@ -66,10 +66,10 @@ struct Series {
   Labels labels;
   uint32_t cell = 0;
   uint32_t cells = 0;
-  std::function<double()> read;          // guarded by *registry_mutex
-  std::mutex* registry_mutex = nullptr;  // held while `read` runs
+  std::function<double()> read;          // Guarded by *registry_mutex.
+  std::mutex* registry_mutex = nullptr;  // This mutex is held while `read` runs.
   double scale = 1;
-  std::unique_ptr<Window> window;  // of quantiles, from the first scrape on
+  std::unique_ptr<Window> window;  // The quantile window, which the first scrape creates.
 };
 
 }  // namespace internal
@@ -86,7 +86,7 @@ struct Family {
   std::map<Labels, std::weak_ptr<Series>> series;
 };
 
-// The series that are still held; forgets the others.
+// Returns the series that still have a handle, and removes the others from the family.
 std::vector<std::shared_ptr<Series>> Alive(Family& family) {
   std::vector<std::shared_ptr<Series>> alive;
   for (auto it = family.series.begin(); it != family.series.end();) {
@@ -154,7 +154,7 @@ void WriteBuckets(const Series& series, Exposition& out) {
     const uint64_t bound = uint64_t{1} << octave;
     while (Histogram::LowerBound(next) < bound) below += buckets[next++];
     const std::string le = [&] {
-      Exposition number;  // the same form as sample values
+      Exposition number;  // Format the bound in the same way as a sample value.
       number.Sample({}, static_cast<double>(bound) * series.scale);
       return number.text().substr(1, number.text().size() - 2);
     }();
@@ -195,7 +195,7 @@ struct Registry::Parts {
   std::map<std::string, Family, std::less<>> families;
   uint64_t dropped = 0;
 
-  // The series of that name and those labels, found or made; null if there is no room.
+  // Finds or creates the series with the given name and labels. Returns null if a limit has been reached.
   std::shared_ptr<Series> Find(std::string_view name, std::string_view help, Labels labels, Kind kind,
                                uint32_t cells) {
     const std::lock_guard<std::mutex> lock(mutex);
@@ -209,7 +209,7 @@ struct Registry::Parts {
       if (auto series = place->second.lock()) return series;
       family.series.erase(place);
     }
-    // Room that handles left is found by the next scrape: sweeping here would cost each refusal a pass.
+    // Only a scrape removes unused series. Doing that here would cost a full scan for every rejected series.
     const bool full = family.series.size() >= kMaxSeriesPerFamily;
     const std::optional<uint32_t> cell = full        ? std::nullopt
                                          : cells > 0 ? internal::TakeCells(cells)

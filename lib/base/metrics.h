@@ -1,20 +1,21 @@
-// Metrics: free on the hot path, added up when somebody scrapes.
+// Counters, gauges and histograms that are cheap to update and are aggregated when they are scraped.
 //
-// A counter is a cell in a block that each thread has for itself: Increment is a plain load, add and store of
-// about a nanosecond, without a shared cache line. A scrape adds the threads' cells up. Gauges are callbacks
-// that the scrape calls. The names are those of Kafka's usual JMX exporter rules (broker/server/metrics).
+// Each thread has its own cell for every counter. Increment() is therefore a plain load, add and store that
+// takes about a nanosecond and shares no cache line. A scrape sums the cells of all threads. Gauges are
+// callbacks that run during the scrape. The broker's metric names follow the usual JMX exporter rules for
+// Kafka (broker/server/metrics).
 //
 //   metrics::Registry registry;
-//   metrics::Counter bytes_in = registry.AddCounter("kafka_…_bytesin_total", "Bytes in.", {{"topic",
-//   topic}}); bytes_in.Increment(n); std::string text = registry.Collect(clock.WallTimeMs());        //
-//   Prometheus text format 0.0.4
+//   metrics::Counter bytes_in = registry.AddCounter("bytes_in_total", "Bytes in.", {{"topic", topic}});
+//   bytes_in.Increment(n);
+//   std::string text = registry.Collect(clock.WallTimeMs());  // Prometheus text format 0.0.4
 //
-// Handles are owned by whoever counts; when the last handle of a series is gone so is the series. A registry
-// outlives its handles. Everything here may be called from any thread; Increment and Record never lock.
+// Counter, Gauge and Histogram are handles. A series is removed when its last handle is destroyed. The
+// registry must outlive its handles. The registry and the handles may be used from any thread. Increment()
+// and Record() take no lock, except when a thread records its very first value.
 //
-// The text is written here and not by prometheus-cpp: 10,000 partitions with 5 series each take its
-// MetricFamily objects and TextSerializer 130 to 190 ms, and this 10 ms. metrics_test.cc holds the two
-// against each other.
+// This library writes the text format itself, because prometheus-cpp needs 130 to 190 ms for 10,000
+// partitions with 5 series each, while this code needs 10 ms. metrics_test.cc compares the two outputs.
 #pragma once
 
 #include <atomic>
@@ -33,14 +34,17 @@ using Labels = std::vector<std::pair<std::string, std::string>>;
 
 enum class Type { kCounter, kGauge, kHistogram };
 
-// Bounds, so that neither many topics nor many client ids can eat the memory.
+// These limits bound the memory use, however many topics or client ids there are.
 inline constexpr size_t kCellsPerChunk = 1024;
-inline constexpr size_t kMaxChunks = 1024;            // 8 KiB each and thread, made when first counted in
-inline constexpr size_t kMaxSeriesPerFamily = 50000;  // further series are counted into nothing
+// A chunk takes 8 KiB per thread, and is allocated when that thread first writes to it.
+inline constexpr size_t kMaxChunks = 1024;
+// Further series are not exported, and updates to them are discarded.
+inline constexpr size_t kMaxSeriesPerFamily = 50000;
 
 namespace internal {
 
-using Cell = std::atomic<uint64_t>;  // written by one thread only, so a load and a store do for an addition
+// Only one thread writes to a cell, so an addition needs no atomic read-modify-write operation.
+using Cell = std::atomic<uint64_t>;
 
 struct ThreadCells {
   std::atomic<Cell*> chunks[kMaxChunks] = {};
@@ -61,16 +65,16 @@ inline void Add(uint32_t id, uint64_t n) noexcept {
   cell.store(cell.load(std::memory_order_relaxed) + n, std::memory_order_relaxed);
 }
 
-struct Series;  // what a handle keeps alive
+struct Series;  // The state of one series, which its handles share.
 
 }  // namespace internal
 
-// A number that only grows. Copies count into the same series.
+// A monotonically increasing number. Copies of a Counter update the same series.
 class Counter {
  public:
-  Counter() = default;  // counts into nothing
+  Counter() = default;  // Creates a counter that discards all updates.
   void Increment(uint64_t n = 1) const noexcept { internal::Add(cell_, n); }
-  uint64_t Value() const;  // slow: adds the threads up
+  uint64_t Value() const;  // This call is slow, because it sums the cells of all threads.
 
  private:
   friend class Registry;
@@ -78,12 +82,14 @@ class Counter {
   std::shared_ptr<internal::Series> series_;
 };
 
-// A distribution of non-negative numbers, in buckets that are a quarter of a power of two wide.
+// A distribution of non-negative numbers. Each power of two is divided into four buckets.
 class Histogram {
  public:
-  static constexpr uint32_t kBuckets = 124;  // values to 2^32; larger ones count as that
+  // The buckets cover the values below 2^32. Larger values are counted in the last bucket.
+  static constexpr uint32_t kBuckets = 124;
 
   Histogram() = default;
+  // Adds `value` to the distribution. A negative value is recorded as zero.
   void Record(int64_t value) const noexcept {
     if (series_ == nullptr) return;
     const uint64_t v = value < 0 ? 0 : static_cast<uint64_t>(value);
@@ -97,7 +103,7 @@ class Histogram {
     const uint32_t octave = 63 - static_cast<uint32_t>(__builtin_clzll(value));
     return 4 + (octave - 2) * 4 + static_cast<uint32_t>(value >> (octave - 2) & 3);
   }
-  // The least value of a bucket.
+  // Returns the smallest value that belongs to `bucket`.
   static uint64_t LowerBound(uint32_t bucket) noexcept {
     if (bucket < 4) return bucket;
     return (uint64_t{4} + (bucket & 3)) << ((bucket - 4) / 4);
@@ -109,7 +115,8 @@ class Histogram {
   std::shared_ptr<internal::Series> series_;
 };
 
-// Keeps a callback registered. Once destroyed, the callback runs no more and is not running.
+// Keeps a gauge's callback registered. After the destructor returns, the callback is not running and will not
+// be called again.
 class Gauge {
  public:
   Gauge() = default;
@@ -128,21 +135,22 @@ class Gauge {
 };
 
 enum class HistogramForm {
-  // As the JMX exporter shows Kafka's: a gauge `name` with label quantile = 0.50, 0.75, 0.95, 0.98, 0.99,
-  // 0.999 over the last one to two minutes, and counters `name`_count and `name`_sum.
+  // The form in which the JMX exporter presents Kafka's histograms. A gauge `name` has the quantiles 0.50,
+  // 0.75, 0.95, 0.98, 0.99 and 0.999 of the last one to two minutes. The counters are `name`_count and
+  // `name`_sum.
   kQuantiles,
-  // A Prometheus histogram: `name`_bucket, _sum, _count.
+  // A Prometheus histogram with the series `name`_bucket, `name`_sum and `name`_count.
   kBuckets,
 };
 
-// The text of one scrape, as it grows.
+// Builds the Prometheus text for one scrape. The class is not thread-safe.
 class Exposition {
  public:
   using LabelViews = std::initializer_list<std::pair<std::string_view, std::string_view>>;
 
-  // Begins a family; all its samples follow. Each family once a scrape.
+  // Starts a metric family. All of its samples must follow directly, and each family may appear only once.
   void Family(std::string_view name, std::string_view help, Type type);
-  // A sample of the family begun last; `suffix` is _bucket, _sum, _count for histograms.
+  // Appends a sample to the current family. For a histogram, `suffix` is "_bucket", "_sum" or "_count".
   void Sample(LabelViews labels, double value, std::string_view suffix = {});
   void Sample(LabelViews labels, int64_t value, std::string_view suffix = {});
   void Sample(const Labels& labels, double value, std::string_view suffix = {});
@@ -166,21 +174,22 @@ class Registry {
   ~Registry();
   Registry(const Registry&) = delete;
 
-  // Asking again for the same name and labels gives a handle of the same series. Names and label names must
-  // be valid ones ([a-z_][a-z0-9_]*); label values may be any UTF-8.
+  // Returns a handle for a counter. The same name and labels always refer to the same series. Metric names
+  // and label names must match [a-z_][a-z0-9_]*. Label values may be any UTF-8 text.
   Counter AddCounter(std::string_view name, std::string_view help, Labels labels = {});
-  // `read` is called at each scrape, on the scraping thread, with the registry locked: quick, and not using
-  // the registry.
+  // Registers a gauge. `read` is called on the scraping thread while the registry is locked, so it must be
+  // fast and must not use the registry.
   Gauge AddGauge(std::string_view name, std::string_view help, Labels labels, std::function<double()> read);
-  // What is shown is the recorded number times `scale` (0.001: recorded microseconds, shown milliseconds).
+  // Registers a histogram. Recorded values are multiplied by `scale` on export. For example, 0.001 exports
+  // recorded microseconds as milliseconds.
   Histogram AddHistogram(std::string_view name, std::string_view help, Labels labels, double scale,
                          HistogramForm form);
 
-  // Appends every family, ordered by name.
+  // Appends all families to `out`, ordered by name. `now_ms` advances the time window of the quantiles.
   void Collect(int64_t now_ms, Exposition& out);
   std::string Collect(int64_t now_ms);
 
-  // Series that were refused because a family or all the cells were full.
+  // Returns the number of series that were rejected because their family was full or no cells were left.
   uint64_t dropped_series() const;
 
  private:

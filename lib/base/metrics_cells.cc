@@ -10,13 +10,14 @@
 namespace dohle::metrics::internal {
 namespace {
 
-// Never destroyed: threads that outlive main may still count.
+// This object is never destroyed, because threads may still update metrics after main() returns.
 struct Cells {
   std::mutex mutex;
-  std::vector<ThreadCells*> all;   // of living threads and of ended ones, whose counts stay
-  std::vector<ThreadCells*> idle;  // of ended threads: the next thread counts on in them
+  // The blocks of all threads. Blocks of exited threads are kept so that their counts are not lost.
+  std::vector<ThreadCells*> all;
+  std::vector<ThreadCells*> idle;  // The blocks of exited threads, which new threads reuse.
   uint32_t next = 1;
-  std::map<uint32_t, std::vector<uint32_t>> free;  // by count
+  std::map<uint32_t, std::vector<uint32_t>> free;  // The first ids of the free ranges, by range length.
 };
 
 Cells& cells() {
@@ -24,7 +25,7 @@ Cells& cells() {
   return *instance;
 }
 
-// Gives the thread's block back when the thread ends.
+// Makes the thread's block available for reuse when the thread exits.
 struct ThreadGuard {
   bool attached = false;
   ~ThreadGuard() {
@@ -41,7 +42,7 @@ thread_local ThreadGuard t_guard;
 constinit thread_local ThreadCells* t_cells = nullptr;
 
 ThreadCells* AttachThread() {
-  t_guard.attached = true;  // so that it is constructed, and destroyed with the thread
+  t_guard.attached = true;  // Using the guard constructs it, so that its destructor runs at thread exit.
   Cells& shared = cells();
   const std::lock_guard<std::mutex> lock(shared.mutex);
   if (shared.idle.empty()) {
@@ -58,7 +59,7 @@ Cell* AddChunk(ThreadCells& thread, uint32_t chunk) {
   constexpr std::align_val_t kCacheLine{64};
   void* memory = ::operator new(kCellsPerChunk * sizeof(Cell), kCacheLine);
   Cell* made = new (memory) Cell[kCellsPerChunk]();
-  // A scrape that sees the chunk must see its zeros.
+  // The release store ensures that a scrape that sees the chunk also sees its zeroed cells.
   thread.chunks[chunk].store(made, std::memory_order_release);
   return made;
 }
@@ -71,7 +72,7 @@ std::optional<uint32_t> TakeCells(uint32_t count) {
     found->second.pop_back();
     return first;
   }
-  // Cells of one series lie in one chunk.
+  // The cells of one series must not span two chunks.
   uint32_t first = shared.next;
   const uint32_t room = kCellsPerChunk - first % kCellsPerChunk;
   if (room < count) {
@@ -89,8 +90,8 @@ void ReturnCells(uint32_t first, uint32_t count) {
   for (ThreadCells* thread : shared.all) {
     Cell* chunk = thread->chunks[first / kCellsPerChunk].load(std::memory_order_acquire);
     if (chunk == nullptr) continue;
-    // Nobody counts there any more: the last handle is gone, and the next is handed over with
-    // synchronisation.
+    // No thread writes to these cells, because their last handle was destroyed. The mutex orders these stores
+    // before the next allocation of the cells.
     for (uint32_t i = 0; i < count; ++i)
       chunk[first % kCellsPerChunk + i].store(0, std::memory_order_relaxed);
   }

@@ -1,4 +1,5 @@
-// The cells behind counters and histograms. For lib/base/metrics*.cc only.
+// Allocates the per-thread cells that store counters and histograms. This header is private to
+// lib/base/metrics*.cc. The functions are thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -8,12 +9,12 @@
 
 namespace dohle::metrics::internal {
 
-// `count` cells next to each other, zero in every thread; nothing if all are taken. Cell 0 is never given
-// out: what counts into nothing counts there.
+// Allocates `count` consecutive cells that are zero in every thread, and returns the id of the first one.
+// Returns nullopt if no cells are left. Cell 0 is never allocated, because it absorbs discarded updates.
 std::optional<uint32_t> TakeCells(uint32_t count);
 void ReturnCells(uint32_t first, uint32_t count);
 uint64_t SumCell(uint32_t id);
-// Sums of `count` cells next to each other.
+// Stores the sums over all threads of `count` consecutive cells in `out`.
 void SumCells(uint32_t first, uint32_t count, uint64_t* out);
 
 }  // namespace dohle::metrics::internal

@@ -1,4 +1,4 @@
-// The Prometheus text format 0.0.4.
+// Writes version 0.0.4 of the Prometheus text format.
 #include <fmt/format.h>
 
 #include <cmath>

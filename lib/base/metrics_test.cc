@@ -47,7 +47,7 @@ TEST(Metrics, SeriesLiveAsLongAsTheirHandlesAndStartAtZero) {
   EXPECT_EQ(registry.Collect(0), "");
 }
 
-TEST(Metrics, CountsOfEndedThreadsStay) {
+TEST(Metrics, KeepsCountsOfExitedThreads) {
   Registry registry;
   const Counter counter = registry.AddCounter("a_total", "A.");
   for (int i = 0; i < 20; ++i) std::thread([&] { counter.Increment(); }).join();
@@ -82,7 +82,7 @@ double SampleOf(const std::string& text, const std::string& series) {
   return std::strtod(text.c_str() + at + series.size() + 2, nullptr);
 }
 
-TEST(Metrics, QuantilesAreThoseOfTheLastMinutes) {
+TEST(Metrics, QuantilesCoverOnlyRecentValues) {
   Registry registry;
   const Histogram histogram =
       registry.AddHistogram("time_ms", "T.", {{"request", "Produce"}}, 0.001, HistogramForm::kQuantiles);
@@ -132,8 +132,8 @@ TEST(Metrics, FamiliesAreBounded) {
   EXPECT_EQ(again.Value(), 1u);
 }
 
-// The same samples through prometheus-cpp.
-TEST(Exposition, IsTheTextThatPrometheusCppWrites) {
+// Writes the same samples with prometheus-cpp and compares the text.
+TEST(Exposition, MatchesPrometheusCppOutput) {
   prometheus::MetricFamily family;
   family.name = "f";
   family.help = "back\\slash and\nline";
@@ -151,8 +151,8 @@ TEST(Exposition, IsTheTextThatPrometheusCppWrites) {
   std::ostringstream theirs;
   prometheus::TextSerializer().Serialize(theirs, {family});
   EXPECT_EQ(ours.text(), [&] {
-    std::string text =
-        theirs.str();  // prometheus-cpp escapes nothing in HELP and spells not-a-number its way
+    // prometheus-cpp does not escape HELP texts, and it spells NaN differently.
+    std::string text = theirs.str();
     for (const auto& [from, to] :
          {std::pair<std::string, std::string>{"back\\slash and\nline", "back\\\\slash and\\nline"},
           {" Nan\n", " NaN\n"}}) {

@@ -1,7 +1,7 @@
-// absl::Status with the two macros that every module uses, and builders that take a format.
+// Aliases, helper functions and error propagation macros for absl::Status.
 //
-// Inside Dohle every fallible function returns absl::Status or absl::StatusOr<T>. Kafka's error codes exist
-// only at the edge of the request handlers (broker/server/error_code.h).
+// Functions that can fail return absl::Status or absl::StatusOr<T>. The request handlers convert a status to
+// a Kafka error code when they build the response.
 #pragma once
 
 #include <fmt/core.h>
@@ -21,13 +21,15 @@ using absl::StatusOr;
 
 inline Status OkStatus() { return absl::OkStatus(); }
 
-// MakeStatus(absl::StatusCode::kNotFound, "no topic {}", name)
+// Returns a status with a formatted message, for example MakeStatus(StatusCode::kNotFound, "no topic {}",
+// name).
 template <typename... Args>
 Status MakeStatus(StatusCode code, fmt::format_string<Args...> format, Args&&... args) {
   return Status(code, fmt::format(format, std::forward<Args>(args)...));
 }
 
-// Debian's Abseil has a string_view of its own; our code speaks std::string_view.
+// Returns the message of `status` as a std::string_view. In Debian's Abseil, absl::string_view is a distinct
+// type.
 inline std::string_view Message(const Status& status) {
   return std::string_view(status.message().data(), status.message().size());
 }
@@ -49,7 +51,7 @@ inline std::string_view Message(const Status& status) {
   if (!result.ok()) return result.status();                      \
   target = std::move(result).value()
 
-// The same two inside a coroutine.
+// Use these versions of the two macros inside a coroutine.
 #define DOHLE_CO_RETURN_IF_ERROR(expression)                                                    \
   do {                                                                                          \
     if (::absl::Status dohle_status = (expression); !dohle_status.ok()) co_return dohle_status; \

@@ -1,5 +1,5 @@
-// Hash maps and sets keyed by std::string that are searched by std::string_view without a copy. Debian's
-// Abseil knows only its own string_view, so it is told here how.
+// Hash maps and sets with std::string keys that can be searched with a std::string_view without a copy.
+// Debian's Abseil supports this only for absl::string_view, so this header supplies the hash and equality.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
-// An integer that carries its meaning in its type: an Offset is no PartitionIndex and neither is a plain
-// number. Costs nothing at run time. Conversion is explicit both ways; same-typed values compare, and a plain
-// integer can be added or subtracted.
+// StrongInt is an integer with a distinct type for each tag, so that an Offset cannot be confused with a
+// PartitionIndex or a plain number. It has no runtime overhead. Conversions in both directions are explicit.
+// Values of the same type can be compared and subtracted, and a plain integer can be added or subtracted.
 #pragma once
 
 #include <compare>
@@ -41,7 +41,7 @@ class StrongInt {
   friend H AbslHashValue(H h, StrongInt v) {
     return H::combine(std::move(h), v.value_);
   }
-  // fmt finds this by argument-dependent look-up, so a strong integer prints as its number.
+  // fmt finds this function by argument-dependent lookup and formats the value as a plain number.
   friend constexpr Rep format_as(StrongInt v) { return v.value_; }
   friend std::string ToString(StrongInt v) { return std::to_string(v.value_); }
 

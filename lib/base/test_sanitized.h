@@ -1,4 +1,5 @@
-// Whether a test runs under a sanitizer, which takes most of the time: what a test may take depends on it.
+// kSanitized is true in builds with AddressSanitizer or ThreadSanitizer. These builds are much slower, so
+// tests use the constant to adjust their time limits.
 #pragma once
 
 namespace dohle {

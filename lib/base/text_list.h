@@ -1,4 +1,4 @@
-// Lists in one text, as configurations and annotations have them: "a,b,c".
+// Functions for lists that are stored in one string, such as "a,b,c" in a configuration or an annotation.
 #pragma once
 
 #include <string>
@@ -7,14 +7,16 @@
 
 namespace dohle {
 
-// What stands between the separators, without empty parts. They refer to `text`.
+// Splits `text` at `separator` and returns the non-empty parts. The parts point into `text` and are not
+// trimmed.
 std::vector<std::string_view> NonEmptyParts(std::string_view text, char separator = ',');
 
-// Without blanks and tabs at its ends.
+// Returns `text` without leading and trailing spaces and tabs.
 std::string_view Trimmed(std::string_view text);
 
-// `list` and behind it those of `items` that it doesn't have; `list` without the first of each of `items`.
+// Returns the comma-separated `list` with those elements of `items` appended that it does not yet contain.
 std::string ListWith(std::string_view list, std::string_view items);
+// Returns `list` without the first occurrence of each element of `items`.
 std::string ListWithout(std::string_view list, std::string_view items);
 
 }  // namespace dohle

@@ -15,13 +15,13 @@ TEST(TextListTest, EmptyPartsAreLeftOut) {
   EXPECT_EQ(NonEmptyParts(",,"), Parts());
 }
 
-TEST(TextListTest, BlanksAndTabsAtTheEndsGo) {
+TEST(TextListTest, TrimsSpacesAndTabs) {
   EXPECT_EQ(Trimmed(" \ta b\t "), "a b");
   EXPECT_EQ(Trimmed("a\n"), "a\n");
   EXPECT_EQ(Trimmed(" \t "), "");
 }
 
-TEST(TextListTest, ItemsAreAddedOnceAndTakenAway) {
+TEST(TextListTest, AddsItemsOnceAndRemovesThem) {
   EXPECT_EQ(ListWith("a,b", "b,c,c"), "a,b,c");
   EXPECT_EQ(ListWith("", "a"), "a");
   EXPECT_EQ(ListWithout("a,b,c", "b,d"), "a,c");

@@ -20,7 +20,7 @@ std::optional<Uuid> Uuid::FromRandom(const std::array<uint8_t, 16>& random) {
   bytes[6] = static_cast<uint8_t>((bytes[6] & 0x0f) | 0x40);
   bytes[8] = static_cast<uint8_t>((bytes[8] & 0x3f) | 0x80);
   Uuid id(bytes);
-  // The version bits make a reserved id (most significant half zero) impossible.
+  // A reserved id has only zeros in its most significant half, so the version bits rule it out.
   if (ToString(id).front() == '-') return std::nullopt;
   return id;
 }

@@ -1,5 +1,5 @@
-// Kafka's 128-bit ids (topics, directories, clusters): 16 bytes in network order, printed as 22 characters of
-// unpadded base64url (org.apache.kafka.common.Uuid).
+// Uuid is Kafka's 128-bit id for topics, directories and clusters (org.apache.kafka.common.Uuid). It is
+// stored as 16 bytes in network byte order, and printed as 22 characters of unpadded base64url.
 #pragma once
 
 #include <array>
@@ -14,7 +14,8 @@ namespace dohle {
 
 class Uuid {
  public:
-  constexpr Uuid() = default;  // the zero id, "AAAAAAAAAAAAAAAAAAAAAA": Kafka's «none»
+  // Creates the zero id, "AAAAAAAAAAAAAAAAAAAAAA", which Kafka uses to mean "no id".
+  constexpr Uuid() = default;
   constexpr explicit Uuid(const std::array<uint8_t, 16>& bytes) : bytes_(bytes) {}
   constexpr Uuid(uint64_t most, uint64_t least) {
     for (int i = 0; i < 8; ++i) {
@@ -23,10 +24,11 @@ class Uuid {
     }
   }
 
-  // Nothing if `text` isn't 22 characters of base64url.
+  // Parses an id. Returns nullopt unless `text` consists of 22 base64url characters.
   static std::optional<Uuid> Parse(std::string_view text);
-  // A version 4 id out of 16 random bytes, never one of the ids below 100 that Kafka reserves and never one
-  // whose text begins with '-', which command lines would take for an option.
+  // Builds a version 4 UUID from 16 random bytes. The result is never one of the ids below 100, which Kafka
+  // reserves. Returns nullopt if its text would start with '-' and look like a command-line option. The
+  // caller should then retry with other bytes.
   static std::optional<Uuid> FromRandom(const std::array<uint8_t, 16>& random);
 
   const std::array<uint8_t, 16>& bytes() const { return bytes_; }

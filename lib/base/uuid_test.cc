@@ -15,7 +15,7 @@ TEST(UuidTest, ParsesWhatItPrints) {
   EXPECT_EQ(Uuid::Parse(ToString(id)), id);
 }
 
-TEST(UuidTest, RefusesWhatIsNoId) {
+TEST(UuidTest, RejectsMalformedText) {
   EXPECT_EQ(Uuid::Parse(""), std::nullopt);
   EXPECT_EQ(Uuid::Parse("AAAAAAAAAAAAAAAAAAAAA"), std::nullopt);
   EXPECT_EQ(Uuid::Parse("AAAAAAAAAAAAAAAAAAAAA!"), std::nullopt);
@@ -23,7 +23,7 @@ TEST(UuidTest, RefusesWhatIsNoId) {
 
 TEST(UuidTest, RandomIdsAreVersion4AndNeverLookLikeAnOption) {
   std::array<uint8_t, 16> bytes{};
-  bytes[0] = 0xf8;  // 111110..: '-' in base64url
+  bytes[0] = 0xf8;  // The bits 111110 are '-' in base64url.
   EXPECT_EQ(Uuid::FromRandom(bytes), std::nullopt);
   bytes[0] = 0;
   ASSERT_TRUE(Uuid::FromRandom(bytes).has_value());

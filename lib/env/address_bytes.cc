@@ -20,7 +20,7 @@ std::optional<unsigned> Number(std::string_view text, int base, unsigned most) {
   return number;
 }
 
-// Adds the bytes of "1.2.3.4".
+// Parses an address such as "1.2.3.4" and appends it to `bytes`.
 bool AddVersion4(std::string_view text, std::string* bytes) {
   for (size_t i = 0; i < kVersion4Bytes; ++i) {
     const size_t dot = i + 1 < kVersion4Bytes ? text.find('.') : text.size();
@@ -33,7 +33,7 @@ bool AddVersion4(std::string_view text, std::string* bytes) {
   return true;
 }
 
-// Adds the bytes of "a:b:1.2.3.4": groups without a gap.
+// Parses IPv6 groups that contain no "::", such as "a:b:1.2.3.4", and appends them to `bytes`.
 bool AddGroups(std::string_view text, std::string* bytes) {
   while (!text.empty()) {
     const size_t colon = text.find(':');
@@ -53,7 +53,7 @@ bool AddGroups(std::string_view text, std::string* bytes) {
 }
 
 std::optional<std::string> Version6(std::string_view host) {
-  host = host.substr(0, host.find('%'));  // the zone is no part of the address
+  host = host.substr(0, host.find('%'));  // The zone id is not part of the address.
   const size_t gap = host.find("::");
   std::string head;
   std::string tail;

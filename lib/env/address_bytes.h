@@ -1,4 +1,5 @@
-// Numeric addresses as bytes in network order, as Kafka's Envelope and Java's InetAddress have them. Pure.
+// Converts IP addresses between text and bytes in network order, the form that Kafka's Envelope request and
+// Java's InetAddress use. The functions are pure and do not resolve names.
 #pragma once
 
 #include <string>
@@ -6,10 +7,12 @@
 
 namespace dohle::env {
 
-// Four bytes of "127.0.0.1", sixteen of "::1" or "::ffff:1.2.3.4"; those of 0.0.0.0 if `host` is no address.
+// Returns 4 bytes for an IPv4 address such as "127.0.0.1", and 16 bytes for an IPv6 address such as "::1" or
+// "::ffff:1.2.3.4". Returns the bytes of 0.0.0.0 if `host` is not a numeric address.
 std::string AddressBytes(std::string_view host);
 
-// "127.0.0.1", "0:0:0:0:0:0:0:1" as Java prints it; "" if `bytes` is neither 4 nor 16 long.
+// Formats an address as Java does, for example "127.0.0.1" or "0:0:0:0:0:0:0:1". Returns an empty string if
+// `bytes` has neither 4 nor 16 bytes.
 std::string HostOfAddressBytes(std::string_view bytes);
 
 }  // namespace dohle::env

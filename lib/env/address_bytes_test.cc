@@ -15,7 +15,7 @@ TEST(AddressBytesTest, ThereAndBack) {
   EXPECT_EQ(HostOfAddressBytes(AddressBytes("1:2:3:4:5:6:7:8")), "1:2:3:4:5:6:7:8");
 }
 
-TEST(AddressBytesTest, WhatIsNoAddress) {
+TEST(AddressBytesTest, HandlesInvalidAddresses) {
   const std::string nowhere(4, '\0');
   for (const char* wrong : {"", "broker-1", "1.2.3", "1.2.3.256", "1.2.3.4.5", "1:2", ":", ":::", "1::2::3",
                             "1:2:3:4:5:6:7:8:9", "12345::", "1:2:3:4:5:6:7:"}) {

@@ -1,8 +1,9 @@
-// I/O threads for what would stall an event loop: fsync, cold reads, recovery, deletion.
+// BlockingPool runs work that would stall an event loop on I/O threads. Examples are fsync, reads that miss
+// the page cache, log recovery and file deletion.
 //
 //   Status synced = co_await RunBlocking<Status>(pool, [&] { return file->Sync(); });
 //
-// In simulation the work runs on the simulated executor after a simulated delay.
+// In a simulation, the work runs on a simulated executor after a simulated delay.
 #pragma once
 
 #include <memory>
@@ -16,10 +17,12 @@ namespace dohle::env {
 class BlockingPool {
  public:
   virtual ~BlockingPool() = default;
-  // Runs `work` on one of the pool's threads. Any thread. The order between works is unspecified.
+  // Runs `work` on one of the pool's threads. Submitted functions may run in any order. This method is
+  // thread-safe.
   virtual void Submit(absl::AnyInvocable<void()> work) = 0;
 };
 
+// Runs `work` on `pool` and returns its result. The caller resumes on its own executor.
 template <typename T>
 Task<T> RunBlocking(BlockingPool& pool, absl::AnyInvocable<T()> work) {
   auto done = std::make_shared<OneShot<T>>();

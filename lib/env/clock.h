@@ -1,5 +1,6 @@
-// The first seam: time. Wall time stamps records and is what Kafka's `*.ms` retention and expiry compare
-// with; it may jump. Monotonic time orders and measures; it never goes back.
+// The interface to time, which has a real and a simulated implementation. Wall time is used for record
+// timestamps and for Kafka's retention and expiry settings, and it may jump. Monotonic time is used to order
+// events and measure durations, and it never goes backwards.
 #pragma once
 
 #include <compare>
@@ -9,7 +10,7 @@
 
 namespace dohle::env {
 
-// A point of monotonic time, in nanoseconds since an arbitrary start.
+// A point in monotonic time, in nanoseconds since an arbitrary origin.
 class MonotonicTime {
  public:
   constexpr MonotonicTime() = default;
@@ -18,7 +19,7 @@ class MonotonicTime {
 
   constexpr int64_t nanoseconds() const { return nanoseconds_; }
   friend constexpr auto operator<=>(MonotonicTime, MonotonicTime) = default;
-  // Saturates at Max().
+  // The sum saturates at Max().
   friend MonotonicTime operator+(MonotonicTime t, absl::Duration d) {
     const int64_t delta = absl::ToInt64Nanoseconds(d);
     if (delta > 0 && t.nanoseconds_ > INT64_MAX - delta) return Max();
@@ -32,11 +33,11 @@ class MonotonicTime {
   int64_t nanoseconds_ = 0;
 };
 
-// Any thread.
+// Implementations are thread-safe.
 class Clock {
  public:
   virtual ~Clock() = default;
-  virtual int64_t WallTimeMs() const = 0;  // milliseconds since the Unix epoch, Kafka's unit
+  virtual int64_t WallTimeMs() const = 0;  // Returns the milliseconds since the Unix epoch.
   virtual MonotonicTime Now() const = 0;
 };
 

@@ -1,5 +1,4 @@
-// Deadline: how long something on a connection may take. On the connection's executor; the connection
-// outlives it.
+// A timeout for operations on a connection.
 #pragma once
 
 #include "absl/time/time.h"
@@ -7,7 +6,9 @@
 
 namespace dohle::env {
 
-// Closes the connection when the time is over; whoever waits on it is woken and sees it fail.
+// Closes `connection` after `timeout`, unless the Deadline is destroyed first. Closing wakes any coroutine
+// that waits on the connection, and its operation fails. A Deadline must be used on the connection's
+// executor, and the connection must outlive it.
 class Deadline {
  public:
   Deadline(Connection& connection, absl::Duration timeout)
@@ -17,6 +18,7 @@ class Deadline {
         })) {}
   Deadline(const Deadline&) = delete;
   ~Deadline() { executor_.Cancel(timer_); }
+  // Returns whether the timeout has expired and closed the connection.
   bool passed() const { return passed_; }
 
  private:

@@ -1,9 +1,9 @@
-// Doorbell: what a coroutine waits on that has something to do now and then. A ring that comes while nobody
-// waits is heard by the next wait.
+// Doorbell is an auto-reset event that wakes a background coroutine when there is work for it. If Ring() is
+// called while no coroutine is waiting, the next wait returns immediately. Several calls count as one.
 //
-//   for (;;) { ... co_await bell.WaitFor(absl::Seconds(1)); }      // elsewhere: bell.Ring()
+//   for (;;) { ... co_await bell.WaitFor(absl::Seconds(1)); }  // Other code calls bell.Ring().
 //
-// Any thread rings; one coroutine at a time waits.
+// Any thread may call Ring(). Only one coroutine may wait at a time.
 #pragma once
 
 #include <memory>
@@ -28,7 +28,7 @@ class Doorbell {
     if (waiter != nullptr) waiter->Set(true);
   }
 
-  // Returns when it was rung since the last wait ended, or after `timeout`.
+  // Waits until Ring() has been called since the previous wait ended, or until `timeout` expires.
   Task<void> WaitFor(absl::Duration timeout) {
     auto waiter = std::make_shared<OneShot<bool>>();
     {

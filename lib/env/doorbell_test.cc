@@ -27,20 +27,20 @@ class DoorbellTest : public testing::Test {
   PosixEnv posix_;
 };
 
-TEST_F(DoorbellTest, ARingBeforeTheWaitIsHeard) {
+TEST_F(DoorbellTest, RemembersSignalSentBeforeWait) {
   bell_.Ring();
   bell_.Ring();
   Start(absl::InfiniteDuration());
   EXPECT_TRUE(Ended());
 }
 
-TEST_F(DoorbellTest, ARingEndsTheWait) {
+TEST_F(DoorbellTest, SignalEndsWait) {
   Start(absl::InfiniteDuration());
   bell_.Ring();
   EXPECT_TRUE(Ended());
 }
 
-TEST_F(DoorbellTest, TheWaitEndsByTimeAsWell) {
+TEST_F(DoorbellTest, WaitEndsAfterTimeout) {
   Start(absl::Milliseconds(1), 3);
   EXPECT_TRUE(Ended());
 }

@@ -1,4 +1,5 @@
-// The four seams in one place, as main() or a test hands them to the parts.
+// Env bundles the interfaces to time, randomness, disk, network and threads. main() passes the real
+// implementations to the components, and a test can pass simulated ones.
 #pragma once
 
 #include <vector>
@@ -12,14 +13,14 @@
 
 namespace dohle::env {
 
-// Owns nothing; everything outlives its users.
+// Env owns nothing. The objects that it refers to must outlive all of their users.
 struct Env {
   Clock& clock;
   Random& random;
   FileSystem& file_system;
   Transport& transport;
   BlockingPool& blocking_pool;
-  std::vector<Executor*> executors;  // one a core; at least one
+  std::vector<Executor*> executors;  // There is at least one executor, and by default one per core.
 };
 
 }  // namespace dohle::env

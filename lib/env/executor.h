@@ -1,5 +1,5 @@
-// The executor: one event loop on one thread. A connection and the coroutines that serve it stay on their
-// executor. The second half of the first seam: who waits for a time waits here.
+// An Executor is an event loop that runs on one thread. It runs posted functions, timers and coroutines. A
+// connection and the coroutines that serve it always stay on the same executor.
 #pragma once
 
 #include <coroutine>
@@ -14,7 +14,8 @@ namespace dohle::env {
 using TimerId = uint64_t;
 inline constexpr TimerId kNoTimer = 0;
 
-// What Spawn() started and has not ended yet; a link of its executor's list. Destroying the frame unlinks it.
+// A node in an executor's intrusive list of the tasks that Spawn() started and that have not finished. The
+// node lives in the task's root coroutine frame, and unlinks itself when that frame is destroyed.
 class Chain {
  public:
   Chain() = default;
@@ -34,38 +35,41 @@ class Executor {
  public:
   virtual ~Executor();
 
-  // Runs `work` on this executor's thread, later, in the order posted. Any thread.
+  // Schedules `work` to run later on this executor's thread, in the order of posting. This method is
+  // thread-safe.
   virtual void Post(absl::AnyInvocable<void()> work) = 0;
-  // Resumes `coroutine` there. Any thread.
+  // Schedules `coroutine` to be resumed on this executor's thread. This method is thread-safe.
   virtual void Resume(std::coroutine_handle<> coroutine) = 0;
 
-  // Runs `work` on this executor no earlier than after `delay`. This executor's thread only.
+  // Runs `work` on this executor no earlier than `delay` from now. Must be called on this executor's thread.
   virtual TimerId RunAfter(absl::Duration delay, absl::AnyInvocable<void()> work) = 0;
-  // Forgets a timer that has not run yet; a no-op for one that has. This executor's thread only.
+  // Cancels a timer. Does nothing if the timer has already run. Must be called on this executor's thread.
   virtual void Cancel(TimerId timer) = 0;
 
   virtual const Clock& clock() const = 0;
-  // Processor time that its thread has taken so far; zero if that is unknown. Any thread.
+  // Returns the CPU time that the executor's thread has used, or zero if it is unknown. This method is
+  // thread-safe.
   virtual absl::Duration BusyTime() const { return absl::ZeroDuration(); }
 
-  // The executor whose thread this is; null on other threads.
+  // Returns the executor that runs on the calling thread, or null if there is none.
   static Executor* Current();
 
-  // For Spawn(): `chain` has begun here. This executor's thread only.
+  // Registers a task that Spawn() is starting, so that DestroyChains() can destroy it. Must be called on this
+  // executor's thread.
   void Adopt(Chain& chain, std::coroutine_handle<> root);
 
  protected:
   Executor() = default;
-  // Called by implementations when their loop enters and leaves a thread.
+  // Implementations call this when their loop starts and stops running on a thread.
   static void SetCurrent(Executor* executor);
 
-  // Destroys the frames of every chain that has not ended, the youngest first, and with them what they own.
-  // An implementation calls it once its loop has stopped for good and its queue and timers are dropped; from
-  // then on everything that is posted here is dropped.
+  // Destroys the coroutine frames of all unfinished tasks, newest first, including the objects that they own.
+  // An implementation must call this after its loop has stopped permanently. From then on it must discard all
+  // queued work, all timers and everything that is posted.
   void DestroyChains();
 
  private:
-  Chain chains_;  // the head of the list
+  Chain chains_;  // The sentinel node of the list.
 };
 
 }  // namespace dohle::env

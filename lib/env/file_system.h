@@ -1,10 +1,16 @@
-// The second seam: the disk. Synchronous on purpose: what is fast (an append into the page cache, a read that
-// hits it) is called where the thread stands; what may block (Sync, cold reads, recovery, deletion) is run on
-// an I/O thread through env::BlockingPool. Any thread; positional I/O on one File needs no lock.
+// The interface to the disk, which has a real and a simulated implementation.
 //
-// Failures: kNotFound; kResourceExhausted = disk full or no file descriptors left (the message says which and
-// what to do); kPermissionDenied = read-only or not ours; kDataLoss = an I/O error of the device;
-// kUnavailable only where stated. Every message names the path.
+// The interface is deliberately synchronous. Callers run fast operations, such as an append to the page cache
+// or a cached read, directly on their own thread. They run operations that may block, such as Sync(),
+// uncached reads, recovery and deletion, through env::BlockingPool. All methods may be called from any
+// thread, and concurrent positional I/O on one File needs no lock.
+//
+// Every error message contains the path. The main error codes are:
+//   kNotFound           The path does not exist.
+//   kResourceExhausted  The disk is full, or no file descriptors are left. The message states which.
+//   kPermissionDenied   The file system is read-only, or the process lacks permission.
+//   kDataLoss           The device reported an I/O error.
+//   kUnavailable        Only the methods that document this code return it.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +24,9 @@
 
 namespace dohle::env {
 
-// Tells an I/O error of the device from bytes that it read well and that make no sense: both are kDataLoss,
-// but only the first says something of the other files there. Every FileSystem marks its I/O errors so.
+// Mark and recognize a status as an I/O error of the device. Corrupt data that was read successfully is also
+// kDataLoss, but only a device error affects the other files on the disk. Every FileSystem implementation
+// marks its I/O errors in this way.
 Status MarkDeviceFailure(Status status);
 bool IsDeviceFailure(const Status& status);
 
@@ -27,23 +34,24 @@ class File {
  public:
   virtual ~File() = default;
 
-  // Reads up to `n` bytes at `position`; fewer only at the end of the file.
+  // Reads up to `n` bytes at `position` and returns their number, which is less than `n` only at the end of
+  // the file.
   virtual StatusOr<size_t> ReadAt(uint64_t position, char* buffer, size_t n) const = 0;
-  // Like ReadAt, but kUnavailable in place of waiting for the device, and at the file's end. May return fewer
-  // bytes than are there.
+  // Reads like ReadAt(), but never waits for the device. Returns kUnavailable if the data is not in the page
+  // cache, and also at the end of the file. May return fewer bytes than the file contains.
   virtual StatusOr<size_t> ReadAtIfCached(uint64_t position, char* buffer, size_t n) const = 0;
-  // Writes the parts one after the other at `position` with one gathered write. On failure what was written
-  // is unspecified: the caller truncates.
+  // Writes the concatenation of `parts` at `position` with a gathered write. After an error, an unspecified
+  // part of the data has been written, and the caller should truncate the file.
   virtual Status WriteAt(uint64_t position, std::span<const std::string_view> parts) = 0;
   virtual Status Truncate(uint64_t size) = 0;
   virtual StatusOr<uint64_t> Size() const = 0;
-  // fdatasync. Blocks: I/O threads only.
+  // Flushes the file to the device (fdatasync). This call blocks, so use it only on I/O threads.
   virtual Status Sync() = 0;
 
   Status WriteAt(uint64_t position, std::string_view data) { return WriteAt(position, {&data, 1}); }
 };
 
-// A piece of a file to be sent, typically by sendfile. The file stays open as long as a slice of it lives.
+// A byte range of a file, typically to be sent with sendfile. The slice keeps the file open.
 struct FileSlice {
   std::shared_ptr<const File> file;
   uint64_t position = 0;
@@ -52,21 +60,22 @@ struct FileSlice {
 
 enum class OpenMode {
   kReadOnly,
-  kReadWrite,        // must exist
-  kCreate,           // read and write, made if absent
-  kCreateExclusive,  // read and write, kAlreadyExists if present
+  kReadWrite,        // The file must exist.
+  kCreate,           // Opens for reading and writing, and creates the file if it is missing.
+  kCreateExclusive,  // Like kCreate, but fails with kAlreadyExists if the file exists.
 };
 
-// Everything on a file system, for one Sync in place of thousands.
+// A handle for a whole mounted file system, so that one Sync() can replace thousands of per-file syncs.
 class WholeFileSystem {
  public:
   virtual ~WholeFileSystem() = default;
-  // syncfs: all that was written before the call, names too. Blocks: I/O threads only. Fails if anything
-  // since OpenWhole couldn't be written back, by whomever.
+  // Flushes all earlier writes and directory changes (syncfs). This call blocks, so use it only on I/O
+  // threads. It fails if any writeback on the file system has failed since OpenWhole(), even for another
+  // process.
   virtual Status Sync() = 0;
 };
 
-// Holds a lock file (".lock") until destroyed.
+// Holds the lock on a lock file, such as ".lock", until it is destroyed.
 class FileLock {
  public:
   virtual ~FileLock() = default;
@@ -79,7 +88,7 @@ struct DirectoryEntry {
 
 struct SpaceInfo {
   uint64_t total_bytes = 0;
-  uint64_t free_bytes = 0;  // available to us, not to root
+  uint64_t free_bytes = 0;  // The space that is available to unprivileged processes.
 };
 
 class FileSystem {
@@ -87,32 +96,37 @@ class FileSystem {
   virtual ~FileSystem() = default;
 
   virtual StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) = 0;
-  virtual StatusOr<std::vector<DirectoryEntry>> List(const std::string& path) = 0;  // sorted by name
+  // Returns the entries of a directory, sorted by name.
+  virtual StatusOr<std::vector<DirectoryEntry>> List(const std::string& path) = 0;
   virtual bool Exists(const std::string& path) = 0;
   virtual StatusOr<int64_t> ModifiedTimeMs(const std::string& path) = 0;
   virtual Status CreateDirectories(const std::string& path) = 0;
-  virtual Status Rename(const std::string& from, const std::string& to) = 0;  // replaces `to`
-  virtual Status Remove(const std::string& path) = 0;  // a file or an empty directory; OK if absent
-  virtual Status RemoveRecursively(const std::string& path) = 0;  // OK if absent
-  // From now on only the owner may read the file, and nobody may write it.
+  // Renames `from` to `to`, and replaces `to` if it exists.
+  virtual Status Rename(const std::string& from, const std::string& to) = 0;
+  // Removes a file or an empty directory. Succeeds if `path` does not exist.
+  virtual Status Remove(const std::string& path) = 0;
+  // Removes `path` and everything below it. Succeeds if `path` does not exist.
+  virtual Status RemoveRecursively(const std::string& path) = 0;
+  // Changes the file's permissions so that only the owner can read it and no user can write it.
   virtual Status MakeReadOnly(const std::string& path) = 0;
   virtual Status SyncDirectory(const std::string& path) = 0;
-  // What holds the directory `path`. kUnimplemented where a Sync wouldn't tell of failures.
+  // Opens the file system that contains the directory `path`. Returns kUnimplemented on systems where
+  // WholeFileSystem::Sync() would not report write errors.
   virtual StatusOr<std::unique_ptr<WholeFileSystem>> OpenWhole(const std::string& path);
-  virtual StatusOr<std::unique_ptr<FileLock>> Lock(
-      const std::string& path) = 0;  // kFailedPrecondition if held
+  // Locks the file `path` exclusively. Returns kFailedPrecondition if it is already locked.
+  virtual StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
   virtual StatusOr<SpaceInfo> Space(const std::string& path) = 0;
 
-  // The whole of a small file. kOutOfRange if it has more than `max_bytes`.
+  // Returns the content of a small file, or kOutOfRange if the file is larger than `max_bytes`.
   StatusOr<std::string> ReadWhole(const std::string& path, uint64_t max_bytes = uint64_t{64} << 20);
-  // Writes `path`.tmp, syncs it, renames it to `path` and syncs the directory: after a crash the old or the
-  // new content is there, whole.
+  // Replaces the file atomically. It writes and syncs `path`.tmp, renames that to `path`, and syncs the
+  // directory. After a crash, the file has either its complete old content or its complete new content.
   Status WriteWhole(const std::string& path, std::string_view content);
 };
 
-// "dir/name"
+// Returns "directory/name".
 std::string JoinPath(std::string_view directory, std::string_view name);
-// The directory that holds `path`, "." if it names none.
+// Returns the directory that contains `path`, or "." if `path` has no directory part.
 std::string ParentPath(std::string_view path);
 
 }  // namespace dohle::env

@@ -1,9 +1,10 @@
-// ForEachBounded(n, limit, work): awaits work(0) … work(n - 1), at most `limit` of them under way at a time,
-// and ends when all have ended.
+// ForEachBounded(n, limit, work) runs work(0) to work(n - 1) with at most `limit` of them in progress at a
+// time, and returns when all have finished.
 //
 //   co_await env::ForEachBounded(topics.size(), 16, [&](size_t i) { return WriteStatus(topics[i]); });
 //
-// `work` is a plain function that returns a Task<void>, no coroutine itself. All on the caller's executor.
+// `work` must be a plain function that returns a Task<void>, not a coroutine. All tasks run on the caller's
+// executor.
 #pragma once
 
 #include <algorithm>
@@ -35,7 +36,7 @@ Task<void> WorkBounded(std::shared_ptr<BoundedRun<Work>> run) {
   if (--run->working == 0) run->all_ended->Set(true);
 }
 
-// limit > 0.
+// `limit` must be positive.
 template <typename Work>
 Task<void> ForEachBounded(size_t n, size_t limit, Work work) {
   if (n == 0) co_return;

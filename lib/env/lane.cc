@@ -35,7 +35,7 @@ void Lane::Release() {
     first_ = next->next_;
     if (first_ == nullptr) last_ = nullptr;
   }
-  // The lane passes from hand to hand without becoming free, so nobody overtakes.
+  // The lane is handed to the next waiter without becoming free, so that a new arrival cannot jump the queue.
   next->context_->executor->Resume(next->coroutine_);
 }
 
@@ -50,7 +50,7 @@ void Lane::Abandon(Entry* entry) {
       return;
     }
   }
-  Release();  // its turn had come, but it was not resumed any more
+  Release();  // The lane was already handed to this entry, but its coroutine was never resumed.
 }
 
 }  // namespace dohle::env

@@ -1,10 +1,13 @@
-// A lane: an asynchronous lock that owns state. A coroutine enters it inline when it is free, without a
-// thread switch, and waits in FIFO order when it is not; it may suspend inside (for the disk). So what
-// belongs to a lane is single-threaded code without a mutex (architecture, decision 3).
+// A Lane is a serial execution context: an asynchronous lock that protects some state. A coroutine enters a
+// free lane immediately, without switching threads. If the lane is occupied, coroutines wait in FIFO order
+// and resume on their own executors. A coroutine may suspend while it is in the lane, for example to wait for
+// the disk. Code that runs in a lane therefore needs no mutex (architecture, decision 3).
 //
 //   LaneGuard in_lane = co_await lane.Enter();
 //
-// Never enter a lane from inside another: return effects, leave, then act. Checked at run time.
+// A coroutine must never enter a lane while it is in a lane, and a runtime check enforces this. Instead, it
+// should collect the work to do, leave the lane, and then do the work. Lane is thread-safe, and it must be
+// free when it is destroyed.
 #pragma once
 
 #include <atomic>
@@ -19,7 +22,7 @@ namespace dohle::env {
 
 class Lane;
 
-// Inside the lane as long as it lives.
+// Keeps the coroutine in the lane until the guard is destroyed.
 class [[nodiscard]] LaneGuard {
  public:
   LaneGuard(LaneGuard&& other) noexcept
@@ -27,7 +30,7 @@ class [[nodiscard]] LaneGuard {
   LaneGuard& operator=(LaneGuard&&) = delete;
   ~LaneGuard() { Leave(); }
 
-  // Leaves before the end of the scope; once.
+  // Leaves the lane before the end of the scope. Further calls do nothing.
   void Leave();
 
  private:
@@ -48,7 +51,7 @@ class Lane {
    public:
     explicit Entry(Lane* lane) : lane_(lane) {}
     Entry(const Entry&) = delete;
-    // A frame that is destroyed where it waits gives up its place in the queue.
+    // If the coroutine is destroyed while it waits, its entry is removed from the queue.
     ~Entry() {
       if (waiting_) lane_->Abandon(this);
     }
@@ -73,19 +76,20 @@ class Lane {
     TaskContext* context_ = nullptr;
     std::coroutine_handle<> coroutine_;
     Entry* next_ = nullptr;
-    bool waiting_ = false;  // from await_suspend to await_resume
+    bool waiting_ = false;  // True between await_suspend() and await_resume().
   };
 
   Entry Enter() { return Entry(this); }
 
  private:
   friend class LaneGuard;
-  // True: entered. False: queued; the lane resumes the entry on its own executor when its turn has come.
+  // Returns true if the lane was free and has been entered. Otherwise queues `entry` and returns false. The
+  // coroutine is then resumed on its own executor when its turn comes.
   bool EnterOrQueue(Entry* entry);
   void Release();
   void Abandon(Entry* entry);
 
-  // Guards the three below for some instructions; never held while domain code runs.
+  // Guards the three fields below. It is held only briefly, and never while the lane's user runs.
   std::mutex mutex_;
   bool held_ = false;
   Entry* first_ = nullptr;

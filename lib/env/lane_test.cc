@@ -21,7 +21,7 @@ Task<void> HoldAndNote(Lane* lane, std::vector<int>* order, int name, std::promi
   if (last != nullptr) last->set_value();
 }
 
-TEST(Lane, LetsInOneByOneInTheOrderOfComing) {
+TEST(Lane, AdmitsOneCoroutineAtATimeInFifoOrder) {
   PosixEnv posix(Two());
   Lane lane;
   std::vector<int> order;
@@ -38,7 +38,7 @@ TEST(Lane, LetsInOneByOneInTheOrderOfComing) {
 
 struct Shared {
   Lane lane;
-  int64_t unguarded = 0;  // the lane is what guards it: the thread sanitizer watches
+  int64_t unguarded = 0;  // Only the lane protects this field, which ThreadSanitizer verifies.
   std::atomic<int> left{0};
   std::promise<void> done;
 };
@@ -55,7 +55,7 @@ Task<void> Increment(Shared* shared, Executor* here, int times) {
   if (shared->left.fetch_sub(1) == 1) shared->done.set_value();
 }
 
-TEST(Lane, IsOneAtATimeForTwoThreads) {
+TEST(Lane, ProvidesMutualExclusionAcrossThreads) {
   PosixEnv posix(Two());
   Shared shared;
   constexpr int kEach = 4;
@@ -77,8 +77,8 @@ Task<void> HoldForLong(Lane* lane, std::promise<void>* begun) {
   co_await Sleep(absl::Hours(1));
 }
 
-TEST(Lane, IsFreeAgainWhenThoseInsideAndWaitingAreDestroyed) {
-  Lane lane;  // checks on its own that nobody is left inside
+TEST(Lane, IsReleasedWhenHolderAndWaitersAreDestroyed) {
+  Lane lane;  // The destructor checks that the lane is free.
   PosixEnv posix(Two());
   posix.Start();
   for (int i = 0; i < 6; ++i) {
@@ -94,7 +94,7 @@ Task<void> EnterTwo(Lane* first, Lane* second) {
   const LaneGuard inner = co_await second->Enter();
 }
 
-TEST(LaneDeathTest, EnteringFromInsideAnotherIsABug) {
+TEST(LaneDeathTest, NestedEntryAborts) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_DEATH(
       {
@@ -120,7 +120,7 @@ Task<void> EnterAgain(Lane* first, Lane* second, std::promise<void>* done) {
   done->set_value();
 }
 
-TEST(Lane, OneAfterTheOtherIsFine) {
+TEST(Lane, AllowsEnteringLanesInSequence) {
   PosixEnv posix(Two());
   Lane first;
   Lane second;

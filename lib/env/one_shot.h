@@ -1,11 +1,12 @@
-// OneShot<T>: a value that one coroutine waits for and anybody sets, once. The waiter is resumed on its own
-// executor.
+// OneShot<T> passes a single value to a waiting coroutine, like a promise and its future. The coroutine
+// resumes on its own executor.
 //
 //   auto done = std::make_shared<OneShot<int>>();
-//   ... somewhere: done->Set(5);                       // the first Set counts; later ones do nothing
-//   std::optional<int> got = co_await done->WaitFor(absl::Milliseconds(500));   // nothing: it took too long
+//   done->Set(5);  // This may happen on another thread. Only the first call has an effect.
+//   std::optional<int> got = co_await done->WaitFor(absl::Milliseconds(500));  // nullopt after a timeout
 //
-// Any thread may call Set; one coroutine may wait, once. Both sides hold it by shared_ptr.
+// Any thread may call Set(). Only one coroutine may wait, and only once. The object must be owned by a
+// shared_ptr.
 #pragma once
 
 #include <coroutine>
@@ -23,7 +24,8 @@ namespace dohle::env {
 template <typename T>
 class OneShot : public std::enable_shared_from_this<OneShot<T>> {
  public:
-  // True if this was the first and nobody had given up waiting.
+  // Stores `value` and wakes the waiter. Returns false, and does nothing, if a value was already set or the
+  // wait has timed out.
   bool Set(T value) {
     std::coroutine_handle<> waiter;
     Executor* executor = nullptr;
@@ -39,6 +41,7 @@ class OneShot : public std::enable_shared_from_this<OneShot<T>> {
     return true;
   }
 
+  // Returns whether a value was set or the wait has timed out.
   bool settled() const {
     const std::lock_guard<std::mutex> lock(mutex_);
     return settled_;
@@ -78,7 +81,7 @@ class OneShot : public std::enable_shared_from_this<OneShot<T>> {
   bool Await(Executor* executor, std::coroutine_handle<> waiter) {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (settled_) return false;
-    DOHLE_CHECK(!waiter_);  // a second waiter would be forgotten
+    DOHLE_CHECK(!waiter_);  // A second waiter would replace the first, which would never resume.
     executor_ = executor;
     waiter_ = waiter;
     return true;

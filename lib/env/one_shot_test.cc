@@ -33,7 +33,7 @@ class OneShotTest : public testing::Test {
   PosixEnv posix_;
 };
 
-TEST_F(OneShotTest, TheFirstSetCounts) {
+TEST_F(OneShotTest, OnlyFirstSetTakesEffect) {
   auto shot = std::make_shared<OneShot<int>>();
   EXPECT_FALSE(shot->settled());
   EXPECT_TRUE(shot->Set(1));
@@ -42,7 +42,7 @@ TEST_F(OneShotTest, TheFirstSetCounts) {
   EXPECT_EQ(Wait(shot, absl::InfiniteDuration()).get(), Got(1));
 }
 
-TEST_F(OneShotTest, SetFromAnotherThreadResumesTheWaiterOnItsOwn) {
+TEST_F(OneShotTest, SetFromAnotherThreadResumesWaiterOnItsExecutor) {
   for (int i = 0; i < 200; ++i) {
     auto shot = std::make_shared<OneShot<int>>();
     std::future<Got> got = Wait(shot, i % 2 == 0 ? absl::InfiniteDuration() : absl::Hours(1));
@@ -52,7 +52,7 @@ TEST_F(OneShotTest, SetFromAnotherThreadResumesTheWaiterOnItsOwn) {
   }
 }
 
-TEST_F(OneShotTest, TimeOutGivesNothing) {
+TEST_F(OneShotTest, TimeoutReturnsNullopt) {
   auto shot = std::make_shared<OneShot<int>>();
   EXPECT_EQ(Wait(shot, absl::Milliseconds(2)).get(), Got());
   EXPECT_FALSE(shot->Set(1));
@@ -63,7 +63,8 @@ TEST_F(OneShotTest, RaceOfSetAndTimeOutHasOneWinner) {
   for (int i = 0; i < 300; ++i) {
     auto shot = std::make_shared<OneShot<int>>();
     const Clock& clock = posix_.env().clock;
-    const MonotonicTime moment = clock.Now() + absl::Microseconds(900 + i);  // about when the time-out comes
+    // Call Set() at about the time when the timeout expires.
+    const MonotonicTime moment = clock.Now() + absl::Microseconds(900 + i);
     std::future<Got> got = Wait(shot, absl::Milliseconds(1));
     std::atomic<bool> won{false};
     std::thread setter([&] {

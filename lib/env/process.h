@@ -1,5 +1,5 @@
-// The fifth seam, which only the operator's local mode and kubectl's plugin use: starting programs. Posix:
-// posix/posix_process_launcher.h; in simulation: sim/sim_process_launcher.h.
+// The interface for starting other programs. Only the operator's local mode and the kubectl plugin use it.
+// The implementations are in posix/posix_process_launcher.h and sim/sim_process_launcher.h.
 #pragma once
 
 #include <functional>
@@ -15,53 +15,62 @@
 namespace dohle::env {
 
 struct ProcessSpec {
-  std::vector<std::string> argv;  // at least the program: a path, not looked up
-  std::vector<std::pair<std::string, std::string>> environment;  // all of it: nothing is inherited
-  std::string working_directory;                                 // "": ours
-  std::string output_file;  // standard output and error are appended to it; "": ours
+  // The path of the program, followed by its arguments. The program is not looked up in $PATH.
+  std::vector<std::string> argv;
+  // The complete environment of the program. No variables are inherited.
+  std::vector<std::pair<std::string, std::string>> environment;
+  // If empty, the program inherits the current working directory.
+  std::string working_directory;
+  // The file to which standard output and standard error are appended. If empty, both are inherited.
+  std::string output_file;
 };
 
 enum class ProcessSignal { kTerminate, kKill };
 
 struct ExitStatus {
-  int code = 0;    // of exit(), if it ended so
-  int signal = 0;  // that ended it; 0: none
+  int code = 0;    // The exit code, if the process exited normally.
+  int signal = 0;  // The signal that terminated the process, or 0.
 };
-// "exit code 1", "signal 9"
+// Returns a description such as "exit code 1" or "signal 9".
 std::string ToString(const ExitStatus& status);
 
-// A program that was started. All calls from its executor's thread.
+// A child process. All methods must be called on the executor that launched it.
 class Process {
  public:
-  // Kills it, if it hasn't ended; doesn't wait for that.
+  // Kills the process if it is still running. The POSIX implementation blocks until the process has died.
   virtual ~Process() = default;
 
   virtual int64_t pid() const = 0;
-  // A no-op once it has ended.
+  // Sends a signal to the process. Does nothing if the process has exited.
   virtual void Signal(ProcessSignal signal) = 0;
-  // Waits for its end. Once; the process outlives the wait.
+  // Waits for the process to exit. It may be called only once, and this object must outlive the wait.
   virtual Task<ExitStatus> Wait() = 0;
 };
 
 class ProcessLauncher {
  public:
   virtual ~ProcessLauncher() = default;
-  // Starts a program in a process group of its own (a terminal's Ctrl-C doesn't reach it), with all signals
-  // as they are by default and standard input empty. It is killed if our process ends, or `executor`, whose
-  // thread this must be. Failures: kNotFound, kPermissionDenied, kInvalidArgument (it is no program),
-  // kResourceExhausted.
+  // Starts a program in its own process group, so that Ctrl-C in the terminal does not reach it. The program
+  // has default signal handling and an empty standard input. It is killed when this process or `executor`
+  // ends. Must be called on the thread of `executor`.
+  //
+  // Returns kNotFound, kPermissionDenied, kResourceExhausted, or kInvalidArgument if the file is not a
+  // program.
   virtual StatusOr<std::unique_ptr<Process>> Launch(Executor& executor, const ProcessSpec& spec) = 0;
 };
 
-// A program that is run for what it prints, as a part of ours: in the same terminal, and with our
-// environment.
+// Describes a helper program that is run to capture its output. It shares the terminal and the environment of
+// this process.
 struct ProgramQuestion {
-  std::vector<std::string> argv;  // at least the program: a path, or looked up in $PATH
-  std::vector<std::pair<std::string, std::string>> environment;  // besides ours, or in place of it
-  bool may_ask = false;  // it gets our standard input; else an empty one
+  // The program, followed by its arguments. A name without a slash is looked up in $PATH.
+  std::vector<std::string> argv;
+  // Variables that are added to the inherited environment, or that override inherited variables.
+  std::vector<std::pair<std::string, std::string>> environment;
+  // If true, the program inherits standard input and can prompt the user. Otherwise its input is empty.
+  bool may_ask = false;
 };
-// What it wrote to its standard output. kNotFound, kPermissionDenied: it can't be run; kInvalidArgument: it
-// failed, or wrote too much. Waits for its end.
+// Runs a program, blocks until it exits, and returns its standard output. Returns kNotFound or
+// kPermissionDenied if the program cannot be run, and kInvalidArgument if it fails or writes too much output.
 using AskProgram = std::function<StatusOr<std::string>(const ProgramQuestion&)>;
 
 }  // namespace dohle::env

@@ -1,4 +1,5 @@
-// The fourth seam: chance. Any thread.
+// The interface to random numbers, which has a real and a simulated implementation. The methods may be called
+// from any thread.
 #pragma once
 
 #include <cstdint>
@@ -10,11 +11,12 @@ namespace dohle::env {
 class Random {
  public:
   virtual ~Random() = default;
-  virtual uint64_t Next() = 0;  // 64 uniform bits; not for secrets
+  // Returns 64 uniformly distributed bits. They are not suitable for cryptography.
+  virtual uint64_t Next() = 0;
 
-  // Uniform in [0, bound); bound > 0.
+  // Returns a uniformly distributed number in [0, bound). `bound` must be positive.
   uint64_t Below(uint64_t bound) { return Next() % bound; }
-  // A fresh topic, directory or cluster id.
+  // Returns a new id for a topic, directory or cluster.
   Uuid NextUuid();
 };
 

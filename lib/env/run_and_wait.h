@@ -1,5 +1,5 @@
-// RunAndWait(executor, task): runs a task from a thread that is no executor's, and waits for its result. For
-// main() and tests.
+// RunAndWait(executor, task) runs a task on `executor` and blocks the calling thread until the result is
+// available. It is meant for main() and for tests, and must not be called on the thread of an executor.
 #pragma once
 
 #include <future>
@@ -13,7 +13,7 @@ namespace dohle::env {
 
 template <typename T>
 T RunAndWait(Executor& executor, Task<T> task) {
-  DOHLE_CHECK(Executor::Current() == nullptr);  // an executor that waits for itself waits for ever
+  DOHLE_CHECK(Executor::Current() == nullptr);  // An executor that waits for itself would deadlock.
   std::promise<T> done;
   const auto run = [](Task<T> inner, std::promise<T>* out) -> Task<void> {
     out->set_value(co_await std::move(inner));

@@ -1,10 +1,11 @@
-// RunningTasks: counts the coroutines that use an object, so that its end can wait for theirs.
+// RunningTasks counts the coroutines that use an object, so that the owner can wait for them to finish before
+// it destroys the object. It works like Go's sync.WaitGroup.
 //
-//   Task<void> Thing::Loop(RunningTasks::Hold) { ... }          // a parameter: it outlives all locals
-//   ... Spawn(executor, Loop(running_.Take())); ...             // counts from here on
-//   ... co_await running_.WaitForNone(); ...                    // then the object may be destroyed
+//   Task<void> Thing::Loop(RunningTasks::Hold) { ... }  // A parameter outlives all local variables.
+//   Spawn(executor, Loop(running_.Take()));             // The task is counted from here on.
+//   co_await running_.WaitForNone();                    // Afterwards, the object may be destroyed.
 //
-// Any thread; one coroutine waits.
+// The class is thread-safe, but only one coroutine may wait.
 #pragma once
 
 #include <memory>
@@ -32,12 +33,14 @@ class RunningTasks {
     RunningTasks* tasks_;
   };
 
+  // Increments the count. Destroying the returned token decrements it.
   Hold Take() {
     const std::lock_guard<std::mutex> lock(mutex_);
     ++count_;
     return Hold(this);
   }
 
+  // Waits until the count is zero.
   Task<void> WaitForNone() {
     auto none = std::make_shared<OneShot<bool>>();
     {

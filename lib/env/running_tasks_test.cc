@@ -20,7 +20,7 @@ Task<void> WaitForNone(RunningTasks* tasks, std::atomic<int>* ended, std::promis
   seen->set_value(ended->load());
 }
 
-TEST(RunningTasks, WaitsForAllThatHold) {
+TEST(RunningTasks, WaitsForAllTasks) {
   RunningTasks tasks;
   std::atomic<int> ended = 0;
   PosixEnv posix({.event_loops = 2, .io_threads = 1, .own_process = false});
@@ -41,7 +41,7 @@ TEST(RunningTasks, WaitsForAllThatHold) {
   EXPECT_EQ(none.get_future().get(), 2);
 }
 
-TEST(RunningTasks, ATaskThatNeverBeganHoldsNoMore) {
+TEST(RunningTasks, TaskDestroyedBeforeStartIsNotCounted) {
   RunningTasks tasks;
   std::atomic<int> ended = 0;
   PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});

@@ -1,4 +1,5 @@
-// co_await Sleep(duration): goes on after that time, on the executor of the caller.
+// `co_await Sleep(duration)` suspends the calling coroutine and resumes it on the same executor after
+// `duration`. The sleep cannot be interrupted. Use StopSignal if it must be.
 #pragma once
 
 #include <coroutine>

@@ -1,8 +1,9 @@
-// StopSignal: what a periodic coroutine waits on, so that stopping needn't wait for its next turn.
+// StopSignal provides an interruptible sleep, so that a periodic coroutine can be stopped without waiting for
+// the end of its interval.
 //
 //   while (!co_await stop.SleepFor(interval)) { ... }
 //
-// Any thread.
+// The class is thread-safe, and any number of coroutines may sleep on it.
 #pragma once
 
 #include <memory>
@@ -17,9 +18,11 @@ namespace dohle::env {
 
 class StopSignal {
  public:
-  // True: stopped, at once or while waiting. False: the time has passed.
+  // Sleeps for `duration` and returns false. Returns true early if Stop() is called or has been called
+  // before.
   Task<bool> SleepFor(absl::Duration duration);
-  // Wakes everybody, now and in future. Idempotent.
+  // Wakes all sleeping coroutines, and makes all future sleeps return immediately. Safe to call more than
+  // once.
   void Stop();
   bool stopped() const;
 

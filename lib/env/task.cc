@@ -9,7 +9,7 @@
 namespace dohle::env {
 namespace {
 
-// The root of a chain: owns the context, destroys itself when the task has returned.
+// The outermost coroutine of a chain. It owns the context, and destroys itself when the task has finished.
 struct Root {
   struct promise_type : PromiseBase {
     Root get_return_object() { return {std::coroutine_handle<promise_type>::from_promise(*this)}; }
@@ -21,7 +21,8 @@ struct Root {
   std::coroutine_handle<promise_type> handle;
 };
 
-// A root on its way to another thread. Dropped with the work that it is part of, it takes the frames along.
+// The function object that starts a root coroutine. If it is discarded without running, it destroys the
+// frames.
 class Start {
  public:
   explicit Start(Root root) : root_(root) {}
@@ -42,8 +43,8 @@ class Start {
 Root RunToEnd(Task<void> task) { co_await std::move(task); }
 
 constexpr size_t kGranularity = 64;
-constexpr size_t kClasses = 64;       // frames up to 4 KiB are kept
-constexpr size_t kKeptPerClass = 64;  // a bound on what an idle thread holds
+constexpr size_t kClasses = 64;       // Frames of up to about 4 KiB are cached.
+constexpr size_t kKeptPerClass = 64;  // This bounds the memory that an idle thread retains.
 
 struct FreeFrames {
   struct Node {
@@ -63,7 +64,7 @@ struct FreeFrames {
 };
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-constexpr bool kKeepFrames = false;  // so that the sanitizers see every frame's life
+constexpr bool kKeepFrames = false;  // Reusing frames would hide lifetime errors from the sanitizers.
 #elif defined(__has_feature)
 #if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
 constexpr bool kKeepFrames = false;

@@ -1,16 +1,18 @@
-// Task<T>: a lazy coroutine. It starts when awaited and runs where its awaiter runs. Spawn() starts one with
-// nobody awaiting it.
+// Task<T> is a lazy coroutine. It starts when it is awaited, and runs on the executor of the awaiting
+// coroutine. Spawn() starts a task that no coroutine awaits. A spawned task and the tasks that it awaits form
+// a chain.
 //
-// A chain of tasks is always resumed on the thread of its executor. So a plain flag tells an awaiter whether
-// the task came to its end without waiting; the awaiter then simply goes on. Symmetric transfer would do as
-// well where the compiler makes a tail call of it, but g++ doesn't at -O0 or under its address sanitizer, and
-// a loop of tasks that don't wait would grow the stack.
+// A chain is always resumed on the thread of its executor. A plain flag is therefore enough to detect that a
+// task finished without suspending, in which case the awaiting coroutine continues directly. Symmetric
+// transfer is not used, because g++ does not turn it into a tail call at -O0 or with AddressSanitizer. A loop
+// over tasks that never suspend would then overflow the stack.
 //
-// Rules (g++ 12 has bugs where they are broken): a coroutine takes its parameters by value, or by reference
-// to what outlives it; a braced temporary is given a name before the co_await expression that uses it; a
-// lambda that is a coroutine captures nothing.
+// Follow these rules, because breaking them triggers bugs in g++ 12:
+//   - A coroutine takes its parameters by value, or by reference to objects that outlive it.
+//   - A braced temporary must be stored in a named variable before a co_await expression uses it.
+//   - A lambda that is a coroutine must not capture anything.
 //
-// Exceptions don't exist here: one that escapes a coroutine ends the program.
+// Exceptions are not supported. An exception that escapes from a coroutine terminates the program.
 #pragma once
 
 #include <coroutine>
@@ -26,13 +28,14 @@ namespace dohle::env {
 class Executor;
 class Lane;
 
-// What a chain of coroutines shares: made by Spawn, inherited by everything that is awaited from there.
+// The state that a chain of coroutines shares. Spawn() creates it, and every awaited task inherits it.
 struct TaskContext {
-  Executor* executor = nullptr;  // where the chain runs; a wake-up comes back to it
-  const Lane* lane = nullptr;    // the lane the chain is in, if any: entering another from inside is a bug
+  Executor* executor = nullptr;  // The executor on which the chain runs and is resumed.
+  const Lane* lane = nullptr;    // The lane that the chain is in, if any. It detects nested entries.
 };
 
-// Frames come from a free list of this thread: a request needs a handful, all of a few sizes.
+// Allocate and free coroutine frames through thread-local free lists. Each request needs several frames, and
+// only a few sizes occur.
 void* AllocateFrame(size_t size);
 void FreeFrame(void* frame, size_t size);
 
@@ -44,11 +47,12 @@ class PromiseBase {
   static void operator delete(void* frame, size_t size) { FreeFrame(frame, size); }
 
   TaskContext* context = nullptr;
-  std::coroutine_handle<> continuation;  // set once the awaiter has suspended
+  std::coroutine_handle<> continuation;  // The awaiting coroutine, once it has suspended.
   bool ended = false;
 };
 
-// The end of a task: the awaiter goes on, if it has suspended. It destroys the task's frame while it runs.
+// Runs when a task finishes, and resumes the awaiting coroutine if that has suspended. The resumed coroutine
+// destroys the task's frame before await_suspend() returns.
 struct ResumeContinuation {
   bool await_ready() const noexcept { return false; }
   template <typename Promise>
@@ -59,7 +63,7 @@ struct ResumeContinuation {
   void await_resume() const noexcept {}
 };
 
-// The start of a task; false if it has come to its end already.
+// Starts `task`. Returns true if `caller` must suspend, and false if the task has already finished.
 template <typename Promise, typename Caller>
 bool StartAndWait(std::coroutine_handle<Promise> task, std::coroutine_handle<Caller> caller) {
   Promise& promise = task.promise();
@@ -130,9 +134,9 @@ class [[nodiscard]] Task<void> {
   std::coroutine_handle<promise_type> handle_;
 };
 
-// Starts `task` on `executor`. From the executor's own thread it begins at once, before Spawn returns, up to
-// its first wait; from another thread it is posted. Nothing can cancel it: it ends when it returns, or it is
-// destroyed where it waits when its executor ends.
+// Starts `task` on `executor`. On the executor's own thread, the task runs up to its first suspension before
+// Spawn() returns. From another thread, it is posted. The task cannot be cancelled. If it is still suspended
+// when the executor shuts down, its frames are destroyed without being resumed.
 void Spawn(Executor& executor, Task<void> task);
 
 }  // namespace dohle::env

@@ -16,7 +16,7 @@ struct FixedClock : Clock {
   MonotonicTime Now() const override { return MonotonicTime(); }
 };
 
-// The least executor: the test turns it by hand.
+// A minimal executor that the test drives manually.
 class HandExecutor : public Executor {
  public:
   ~HandExecutor() override { End(); }
@@ -85,7 +85,7 @@ TEST(Task, SpawnFromOutsideIsPosted) {
   EXPECT_EQ(out, 5);
 }
 
-TEST(Task, SpawnOnTheOwnThreadBeginsAtOnce) {
+TEST(Task, SpawnOnExecutorThreadStartsImmediately) {
   HandExecutor executor;
   int out = 0;
   bool before_return = false;

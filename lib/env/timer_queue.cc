@@ -58,7 +58,7 @@ TimerId TimerQueue::Add(MonotonicTime when, absl::AnyInvocable<void()>&& work) {
 absl::AnyInvocable<void()> TimerQueue::Erase(uint32_t place) {
   Slot& slot = slots_[heap_[place].slot];
   absl::AnyInvocable<void()> work = std::exchange(slot.work, nullptr);
-  if (++slot.generation == 0) slot.generation = 1;  // so that no id is kNoTimer
+  if (++slot.generation == 0) slot.generation = 1;  // Generation 0 could produce the id kNoTimer.
   free_slots_.push_back(heap_[place].slot);
   const Node last = heap_.back();
   heap_.pop_back();
@@ -73,7 +73,7 @@ absl::AnyInvocable<void()> TimerQueue::Erase(uint32_t place) {
 void TimerQueue::Cancel(TimerId timer) {
   const auto slot = static_cast<uint32_t>(timer);
   if (timer == kNoTimer || slot >= slots_.size() || slots_[slot].generation != timer >> 32) return;
-  // The work is destroyed at the end of this statement: what it owns may come back in here.
+  // The function is destroyed only after Erase() has returned, because its destructor may reenter this queue.
   Erase(slots_[slot].place);
 }
 

@@ -1,5 +1,6 @@
-// What waits for a time, as both executors keep it: a heap that can forget. Long polls add a timer a request
-// and cancel nearly all of them, so cancelling leaves nothing behind. One thread.
+// TimerQueue holds the pending timers of the real and the simulated executor. It is a binary heap that
+// supports removal. Long polls add one timer per request and cancel nearly all of them, so a cancelled timer
+// is removed immediately. The class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -14,15 +15,16 @@ namespace dohle::env {
 class TimerQueue {
  public:
   TimerId Add(MonotonicTime when, absl::AnyInvocable<void()>&& work);
-  // A no-op for a timer that was taken or cancelled.
+  // Removes a timer. Does nothing if the timer was already taken or cancelled.
   void Cancel(TimerId timer);
 
   bool empty() const { return heap_.empty(); }
-  // When the next one is due; Max() if there is none.
+  // Returns the time of the earliest timer, or Max() if the queue is empty.
   MonotonicTime Next() const { return heap_.empty() ? MonotonicTime::Max() : heap_.front().when; }
-  // Takes the next one out. Not empty. Of those due at the same time the one added first.
+  // Removes the earliest timer and returns its function. Timers with the same time are returned in the order
+  // in which they were added. The queue must not be empty.
   absl::AnyInvocable<void()> Take();
-  // Drops everything.
+  // Discards all timers without running them.
   void Clear();
 
  private:
@@ -34,7 +36,7 @@ class TimerQueue {
   struct Slot {
     absl::AnyInvocable<void()> work;
     uint32_t generation = 1;
-    uint32_t place = 0;  // in heap_
+    uint32_t place = 0;  // The index in heap_.
   };
   static bool Before(const Node& a, const Node& b);
   void Place(uint32_t place, const Node& node);

@@ -12,7 +12,7 @@
 namespace dohle::env {
 namespace {
 
-TEST(TimerQueue, TakesInOrderOfTimeThenOfAdding) {
+TEST(TimerQueue, OrdersByTimeThenByInsertion) {
   TimerQueue queue;
   std::vector<int> order;
   queue.Add(MonotonicTime(20), [&] { order.push_back(3); });
@@ -32,7 +32,7 @@ TEST(TimerQueue, CancelDestroysTheWorkAndToleratesStaleIds) {
   queue.Cancel(id);
   EXPECT_EQ(owned.use_count(), 1);
   bool ran = false;
-  queue.Add(MonotonicTime(1), [&] { ran = true; });  // takes the slot over
+  queue.Add(MonotonicTime(1), [&] { ran = true; });  // This timer reuses the slot.
   queue.Cancel(id);
   queue.Cancel(kNoTimer);
   queue.Cancel(uint64_t{1} << 40);

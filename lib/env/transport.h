@@ -1,7 +1,8 @@
-// The third seam: the network. A Connection is a non-blocking byte stream that belongs to one executor; the
-// coroutine wrappers below are what most code uses.
+// The interface to the network, which has a real and a simulated implementation. A Connection is a
+// non-blocking byte stream that belongs to one executor. Most code uses it through the coroutines ReadSome(),
+// ReadExactly() and WriteAll().
 //
-// Failures: kUnavailable = the peer is gone or refused; kCancelled = closed by us.
+// Operations return kUnavailable if the connection was refused, has failed, or was closed by either side.
 #pragma once
 
 #include <coroutine>
@@ -23,39 +24,41 @@ struct Endpoint {
   std::string host;
   uint16_t port = 0;
 };
-std::string ToString(const Endpoint& endpoint);  // "host:port", "[::1]:port"
+std::string ToString(const Endpoint& endpoint);  // Returns "host:port", or "[::1]:port" for IPv6.
 
-// Whether a Connect has failed because the host is there, yet nobody listens on that port: a process that did
-// is gone. `Refused` makes such a status.
+// Returns whether Connect() failed because the host is reachable but no process listens on the port. That
+// proves that a process that used to listen there has exited. Refused() creates such a status.
 bool IsRefused(const Status& status);
 Status Refused(const Endpoint& endpoint);
 
-// What a non-blocking attempt came to. `bytes` is meaningful for kDone only.
+// The result of a non-blocking operation. `bytes` is only meaningful for kDone.
 struct IoResult {
   enum class Kind { kDone, kWouldBlock, kEndOfStream, kFailed };
   Kind kind = Kind::kFailed;
   size_t bytes = 0;
 };
 
-// All calls from the executor's thread. At most one waiter for reading and one for writing at a time.
+// All methods must be called on the thread of the connection's executor. At most one coroutine may wait for
+// reading and one for writing at a time.
 class Connection {
  public:
-  virtual ~Connection() = default;  // closes
+  virtual ~Connection() = default;  // Closes the connection.
 
   virtual IoResult TryRead(char* buffer, size_t n) = 0;
   virtual IoResult TryWrite(std::span<const std::string_view> parts) = 0;
-  // Sends from `slice.position + done` on, without copying where the transport can. kFailed if the file is
-  // shorter.
+  // Sends the part of `slice` that follows its first `done` bytes, without copying if the transport supports
+  // that. Returns kFailed if the file ends before the slice does.
   virtual IoResult TrySend(const FileSlice& slice, uint64_t done) = 0;
-  // Resumes `waiter` on the executor when an attempt is worth repeating, or when the connection failed or
-  // closed.
+  // Resume `waiter` on the executor when the operation should be retried, or when the connection has failed
+  // or been closed.
   virtual void WhenReadable(std::coroutine_handle<> waiter) = 0;
   virtual void WhenWritable(std::coroutine_handle<> waiter) = 0;
-  // Wakes both waiters; every later attempt fails. Idempotent.
+  // Closes the connection and wakes both waiters. All later operations fail. Safe to call more than once.
   virtual void Close() = 0;
   virtual bool closed() const = 0;
 
-  // Bounds what the transport keeps of bytes that are on their way; -1 leaves a side as it is. A hint.
+  // Sets the sizes of the send and receive buffers. The value -1 leaves a size unchanged. Implementations may
+  // ignore this call.
   virtual void SetBufferBytes(int send, int receive) {
     static_cast<void>(send);
     static_cast<void>(receive);
@@ -78,32 +81,35 @@ struct Writable {
   void await_resume() const noexcept {}
 };
 
-// Reads at least one byte; 0 means end of stream.
+// Reads between 1 and `n` bytes and returns their number. Returns 0 at the end of the stream.
 Task<StatusOr<size_t>> ReadSome(Connection& connection, char* buffer, size_t n);
-// Reads exactly `n` bytes; kUnavailable if the stream ends before.
+// Reads exactly `n` bytes. Returns kUnavailable if the stream ends earlier.
 Task<Status> ReadExactly(Connection& connection, char* buffer, size_t n);
 Task<Status> WriteAll(Connection& connection, std::string_view data);
 
-// Accepts until destroyed or stopped.
+// Accepts connections until it is stopped or destroyed.
 class Listener {
  public:
   virtual ~Listener() = default;
-  virtual Endpoint local() const = 0;  // with the port that the system chose, if 0 was asked
-  // No more connections are accepted after this returns. Idempotent. Any thread.
+  // Returns the local endpoint. If port 0 was requested, it contains the port that the system chose.
+  virtual Endpoint local() const = 0;
+  // Stops accepting connections. This method is thread-safe, and safe to call more than once.
   virtual void Stop() = 0;
 };
 
-// Called on the executor that the connection was given to.
+// Receives an accepted connection. It is called on the executor to which the connection was assigned.
 using AcceptHandler = std::function<void(std::unique_ptr<Connection>)>;
 
 class Transport {
  public:
   virtual ~Transport() = default;
-  // Binds and listens at once; connections are dealt out over the executors. `handler` outlives the Listener.
+  // Binds and listens before it returns. Accepted connections are distributed over `executors`. The objects
+  // that `handler` refers to must outlive the Listener.
   virtual StatusOr<std::unique_ptr<Listener>> Listen(const Endpoint& endpoint,
                                                      std::span<Executor* const> executors,
                                                      AcceptHandler handler) = 0;
-  // Connects from `executor`, resolving the name off the event loop. kDeadlineExceeded after `timeout`.
+  // Opens a connection that belongs to `executor`, on which the caller must run. Name resolution does not
+  // block the event loop. Returns kDeadlineExceeded after `timeout`.
   virtual Task<StatusOr<std::unique_ptr<Connection>>> Connect(Executor& executor, Endpoint endpoint,
                                                               absl::Duration timeout) = 0;
 };

@@ -1,6 +1,6 @@
-// A bound for what may take longer than anybody can wait.
+// Limits how long a caller waits for a task.
 //
-//   const StatusOr<Answer> answer = co_await Within(absl::Seconds(1), Ask(server));
+//   const StatusOr<Response> response = co_await Within(absl::Seconds(1), SendRequest(server));
 #pragma once
 
 #include <memory>
@@ -21,9 +21,9 @@ Task<void> Deliver(Task<StatusOr<T>> work, std::shared_ptr<OneShot<StatusOr<T>>>
   result->Set(std::move(got));
 }
 
-// What `work` comes to within `patience`; kDeadlineExceeded if that isn't enough. Nobody breaks it off: it
-// goes on by itself on the executor of who asks, and may still do what it was to do. What it uses has to be
-// there until then.
+// Returns the result of `work`, or kDeadlineExceeded if it does not finish within `patience`. A timeout does
+// not cancel the task. It continues on the caller's executor and may still have its effects, so the objects
+// that it uses must stay alive until it finishes.
 template <typename T>
 Task<StatusOr<T>> Within(absl::Duration patience, Task<StatusOr<T>> work) {
   auto result = std::make_shared<OneShot<StatusOr<T>>>();

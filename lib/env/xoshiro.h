@@ -1,4 +1,5 @@
-// xoshiro256** 1.0, by Blackman and Vigna (public domain): what stands behind every env::Random. One thread.
+// The pseudo-random number generator xoshiro256** 1.0 by Blackman and Vigna (public domain). All env::Random
+// implementations use it. The class is not thread-safe.
 #pragma once
 
 #include <array>
@@ -9,9 +10,9 @@ namespace dohle::env {
 
 class Xoshiro {
  public:
-  // Not all zero.
+  // `state` must not be all zeros.
   explicit Xoshiro(const std::array<uint64_t, 4>& state) : state_(state) {}
-  // Spreads a small seed over the state with splitmix64.
+  // Expands `seed` into the full state with SplitMix64.
   explicit Xoshiro(uint64_t seed) {
     for (uint64_t& word : state_) {
       seed += 0x9e3779b97f4a7c15;
@@ -33,13 +34,13 @@ class Xoshiro {
     state_[3] = std::rotl(state_[3], 45);
     return result;
   }
-  // Uniform in [0, bound); bound > 0.
+  // Returns a uniformly distributed number in [0, bound). `bound` must be positive.
   uint64_t Below(uint64_t bound) {
     const uint64_t next = Next();
-    // Mostly there is one choice, or two, and a division takes as long as all the rest.
+    // The bound is usually 1 or 2, and a division would cost as much as generating the number.
     return std::has_single_bit(bound) ? next & (bound - 1) : next % bound;
   }
-  // Uniform in [low, high].
+  // Returns a uniformly distributed number in [low, high].
   int64_t Between(int64_t low, int64_t high) {
     return low + static_cast<int64_t>(Below(static_cast<uint64_t>(high - low) + 1));
   }

@@ -1,5 +1,5 @@
-// co_await Yield(): goes on at the end of the executor's queue: what has become ready meanwhile runs first.
-// For long work in pieces; a piece should take well below a millisecond.
+// `co_await Yield()` moves the calling coroutine to the end of its executor's queue, so that other ready work
+// runs first. Use it to split a long computation into steps that take well under a millisecond each.
 #pragma once
 
 #include <coroutine>
@@ -19,7 +19,9 @@ struct Yield {
   void await_resume() const noexcept {}
 };
 
-// When a loop owes the others a pause: after `most` of what it counts.
+// Decides when a loop should yield. IsPauseDue() adds up units of work, and returns true each time the sum
+// reaches `most`.
+//
 //   if (pace.IsPauseDue(1 + partitions)) co_await env::Yield();
 class Pace {
  public:

@@ -1,4 +1,5 @@
-// Any bytes as an HTTP answer: no crash, and what is whole stays whole when more follows.
+// Parses arbitrary bytes as an HTTP response. The parser must not crash, and appending bytes to a complete
+// response must not change its body.
 #include "lib/base/check.h"
 #include "lib/http/http_client.h"
 

@@ -57,10 +57,10 @@ struct Head {
   int status = 0;
   bool chunked = false;
   std::optional<size_t> length;
-  size_t size = 0;  // of the head itself
+  size_t size = 0;  // The size of the status line and the headers in bytes.
 };
 
-// As ParseHttpAnswer.
+// Parses the status line and the headers. Returns the same errors as ParseHttpAnswer().
 StatusOr<Head> ParseHead(std::string_view received) {
   const size_t head_end = received.find("\r\n\r\n");
   if (head_end == std::string_view::npos) {
@@ -89,7 +89,7 @@ Status TooLarge(size_t max_body_bytes) {
   return MakeStatus(StatusCode::kResourceExhausted, "the answer has more than {} bytes", max_body_bytes);
 }
 
-// Hands over the body behind `head`; `received` is what has come so far.
+// Streams the body to `options.take_body`. `received` holds the bytes read so far, starting with the head.
 env::Task<StatusOr<HttpAnswer>> PassBody(env::Connection& connection, Head head, std::string received,
                                          const HttpGetOptions& options) {
   HttpAnswer answer;

@@ -1,5 +1,5 @@
-// An HTTP/1.1 client as small as it can be: one GET over a connection of its own, for probes of the kubelet's
-// kind and for scraping metrics.
+// A minimal HTTP/1.1 client for health probes and for scraping metrics. It sends each GET request on a new
+// connection.
 #pragma once
 
 #include <functional>
@@ -15,11 +15,12 @@
 namespace dohle::http {
 
 struct HttpGetOptions {
-  absl::Duration timeout = absl::Seconds(1);  // for all of it
+  absl::Duration timeout = absl::Seconds(1);  // The limit for the whole request, including connecting.
   size_t max_body_bytes = size_t{1} << 20;
   std::vector<std::pair<std::string, std::string>> headers;
-  // Given the body of an answer of status 200 piece by piece as it comes, so that it is never held whole; the
-  // answer's `body` is empty then. What came before a failure was given too. Empty: none of this.
+  // If set, this function receives the body of a response with status 200, and the returned `body` is empty.
+  // The body is passed in pieces as it arrives, so the function may have been called before a failure. A
+  // chunked body is buffered and passed in one piece.
   std::function<void(std::string_view piece)> take_body;
 };
 
@@ -28,14 +29,15 @@ struct HttpAnswer {
   std::string body;
 };
 
-// GET `target` ("/metrics?x=1"), from `executor`, whose thread this is. Redirects are not followed. Failures:
-// kUnavailable (no connection, it broke, or this is no HTTP), kDeadlineExceeded, kResourceExhausted (the
-// answer is larger than allowed).
+// Sends a GET request for `target`, such as "/metrics?x=1". The caller must run on `executor`. Redirects are
+// not followed. Returns kUnavailable if the connection fails or the response is not valid HTTP,
+// kDeadlineExceeded after the timeout, and kResourceExhausted if the response is too large.
 env::Task<StatusOr<HttpAnswer>> HttpGet(env::Transport& transport, env::Executor& executor,
                                         env::Endpoint endpoint, std::string target, HttpGetOptions options);
 
-// Parses an answer as far as it has come. Pure. kFailedPrecondition: more has to come, or if `ended` it was
-// cut off; kUnavailable: it is none.
+// Parses the bytes of a response that have been received so far. `ended` states whether the server has closed
+// the stream. Returns kFailedPrecondition if the response is incomplete, and kUnavailable if it is not valid
+// HTTP.
 StatusOr<HttpAnswer> ParseHttpAnswer(std::string_view received, bool ended);
 
 }  // namespace dohle::http

@@ -66,7 +66,7 @@ env::Task<HttpResponse> Answer(std::string body) {
   co_return response;
 }
 
-TEST_F(HttpClientTest, GetsWhatIsServed) {
+TEST_F(HttpClientTest, ReturnsServerResponse) {
   EXPECT_EQ(Get("/a").status().code(), StatusCode::kUnavailable) << "nobody listens";
   std::vector<HttpRoute> routes;
   routes.push_back({"/a", [] { return Answer("hello"); }});
@@ -82,7 +82,7 @@ TEST_F(HttpClientTest, GetsWhatIsServed) {
   EXPECT_EQ(Get("/large", options).status().code(), StatusCode::kResourceExhausted);
 }
 
-TEST_F(HttpClientTest, PassesTheBodyOnInPieces) {
+TEST_F(HttpClientTest, StreamsBodyInPieces) {
   std::string large;
   for (int i = 0; i < 50'000; ++i) large += fmt::format("line {}\n", i);
   std::vector<HttpRoute> routes;
@@ -111,7 +111,7 @@ TEST_F(HttpClientTest, PassesTheBodyOnInPieces) {
   EXPECT_EQ(Get("/large", options).status().code(), StatusCode::kResourceExhausted);
 }
 
-TEST_F(HttpClientTest, GivesUpInTime) {
+TEST_F(HttpClientTest, TimesOutWhenServerDoesNotRespond) {
   std::vector<std::unique_ptr<env::Connection>> silent;
   const env::Endpoint endpoint{"", 80};
   auto listener = server_.env()

@@ -16,7 +16,7 @@ std::string_view TakeLine(std::string_view& text) {
   return line;
 }
 
-// The bytes up to and with the empty line that ends the head; 0 if it hasn't come.
+// Returns the size of the head, including the empty line that ends it, or 0 if that line has not arrived.
 size_t HeadLength(std::string_view text) {
   size_t from = 0;
   for (;;) {

@@ -1,4 +1,5 @@
-// The head of an HTTP/1.x request (RFC 9112), as much of it as answering GET and HEAD takes. Pure.
+// Parses the request line and the headers of an HTTP/1.x request (RFC 9112), as far as is needed to serve GET
+// and HEAD. The function is pure.
 #pragma once
 
 #include <cstddef>
@@ -11,20 +12,21 @@ inline constexpr size_t kMaxHttpRequestBytes = 8192;
 
 struct HttpRequest {
   std::string method;
-  std::string path;   // without the query
-  std::string query;  // what follows '?', undecoded
+  std::string path;   // The path without the query.
+  std::string query;  // The text after '?', which is not percent-decoded.
   bool keep_alive = true;
-  bool has_body = false;  // bodies are not read: the connection closes after the answer
+  bool has_body = false;  // The server does not read bodies, and closes the connection after responding.
 };
 
 struct HttpParse {
   enum class Kind { kIncomplete, kDone, kBad, kTooLarge };
   Kind kind = Kind::kIncomplete;
-  size_t bytes = 0;  // kDone: how long the head is
+  size_t bytes = 0;  // For kDone, the size of the request line and the headers.
   HttpRequest request;
 };
 
-// Parses what has been received so far. kTooLarge once kMaxHttpRequestBytes came without the end of the head.
+// Parses the bytes that have been received so far. The result is kTooLarge if the headers do not end within
+// kMaxHttpRequestBytes.
 HttpParse ParseHttpRequest(std::string_view received);
 
 }  // namespace dohle::http

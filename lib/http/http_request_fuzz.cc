@@ -1,4 +1,5 @@
-// Any bytes as an HTTP request: no crash, and a whole head is found whatever follows it.
+// Parses arbitrary bytes as an HTTP request. The parser must not crash, and the result for a complete head
+// must not depend on the bytes that follow it.
 #include "lib/base/check.h"
 #include "lib/http/http_request.h"
 

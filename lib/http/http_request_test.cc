@@ -48,7 +48,7 @@ TEST(HttpRequest, IsBounded) {
   EXPECT_EQ(ParseHttpRequest(head.substr(0, kMaxHttpRequestBytes - 1)).kind, Kind::kIncomplete);
 }
 
-TEST(HttpRequest, SeesBodies) {
+TEST(HttpRequest, DetectsRequestBodies) {
   EXPECT_TRUE(ParseHttpRequest("POST / HTTP/1.1\ncontent-length: 5\n\nabcde").request.has_body);
   EXPECT_TRUE(ParseHttpRequest("POST / HTTP/1.1\nTransfer-Encoding: chunked\n\n").request.has_body);
 }

@@ -86,8 +86,8 @@ std::string HeadOf(const HttpResponse& response, bool keep_alive) {
       response.status == 405 ? "Allow: GET, HEAD\r\n" : "", keep_alive ? "keep-alive" : "close");
 }
 
-// Reads on until `received` begins with a whole request, or none can come of it. kIncomplete: the stream
-// ended, or the time did.
+// Reads until `received` starts with a complete or an invalid request. Returns kIncomplete if the stream ends
+// or times out first.
 env::Task<HttpParse> ReadRequest(env::Connection& connection, std::string& received,
                                  const HttpLimits& limits) {
   char buffer[4096];

@@ -1,11 +1,11 @@
-// An HTTP/1.1 server as small as it can be: /metrics for Prometheus, /healthz and /readyz for the kubelet.
-// GET and HEAD, keep-alive, nothing else; what is answered comes from the handlers that are handed in.
+// A minimal HTTP/1.1 server for endpoints such as /metrics, /healthz and /readyz. It supports only GET, HEAD
+// and keep-alive. The caller supplies a handler for each path.
 //
-//   std::vector<HttpRoute> routes{{"/readyz", [&] { return Readiness(server); }}};   // a coroutine function
+//   std::vector<HttpRoute> routes{{"/readyz", [&] { return Readiness(server); }}};  // Returns a Task.
 //   auto server = HttpServer::Listen(env, {"0.0.0.0", 9404}, std::move(routes));
 //
-// No client can keep a health probe out. A new connection is always admitted, and the work and the memory for
-// expensive pages do not grow with the number of clients.
+// Other clients cannot lock out a health probe. A new connection is always admitted, and the work and the
+// memory for expensive pages do not grow with the number of clients.
 #pragma once
 
 #include <atomic>
@@ -29,8 +29,9 @@ struct HttpResponse {
 
 inline constexpr std::string_view kMetricsContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-// Called on the executor of the connection for GET and HEAD alike; the Task is awaited before the function
-// object goes. What it refers to outlives the environment's Stop.
+// Produces the response to a GET or HEAD request. It is called on the executor of the connection. The server
+// keeps the function object alive until the task has finished. The objects that it refers to must stay alive
+// until the environment has stopped.
 using HttpHandler = std::function<env::Task<HttpResponse>()>;
 
 enum class RouteCost {
@@ -42,17 +43,20 @@ enum class RouteCost {
 };
 
 struct HttpRoute {
-  std::string path;  // exactly
+  std::string path;  // The request's path must match exactly.
   HttpHandler handler;
   RouteCost cost = RouteCost::kCheap;
 };
 
-// The limits that a client meets.
+// The limits that the server imposes on clients.
 struct HttpLimits {
-  int connections = 256;                                // A further connection replaces the oldest one.
-  absl::Duration request_timeout = absl::Seconds(10);   // from a request's first byte to its end
-  absl::Duration idle_timeout = absl::Seconds(120);     // between requests; scrapes come every 15 to 60 s
-  absl::Duration response_timeout = absl::Seconds(60);  // to handle and to send
+  int connections = 256;  // A further connection replaces the oldest one.
+  // The maximum time from the first byte of a request to its last.
+  absl::Duration request_timeout = absl::Seconds(10);
+  // The maximum time between requests. Scrapes typically arrive every 15 to 60 seconds.
+  absl::Duration idle_timeout = absl::Seconds(120);
+  // The maximum time to produce and send a response.
+  absl::Duration response_timeout = absl::Seconds(60);
   // If the expensive pages that are being sent take more memory, the readers of the oldest pages are closed.
   // The two newest pages are always kept.
   size_t unsent_page_bytes = size_t{32} << 20;
@@ -60,13 +64,14 @@ struct HttpLimits {
 
 class HttpServer {
  public:
-  // Binds at once. Connections are dealt out over env.executors.
+  // Binds to `endpoint` and starts serving. Connections are distributed over `env.executors`.
   static StatusOr<std::unique_ptr<HttpServer>> Listen(env::Env& env, const env::Endpoint& endpoint,
                                                       std::vector<HttpRoute> routes, HttpLimits limits = {});
   ~HttpServer();
 
   env::Endpoint local() const;
-  // No more connections; those that are there end after the answer under way. Idempotent; any thread.
+  // Stops accepting connections. Each open connection is closed after its next response, or when it times
+  // out. This method is thread-safe, and safe to call more than once.
   void Stop();
 
  private:

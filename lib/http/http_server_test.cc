@@ -59,7 +59,7 @@ class HttpServerTest : public ::testing::Test {
   std::unique_ptr<HttpServer> server_;
 };
 
-TEST_F(HttpServerTest, AnswersGetHeadAndNothingElse) {
+TEST_F(HttpServerTest, ServesOnlyGetAndHead) {
   Serve();
   const std::string get = Ask("GET /readyz HTTP/1.0\r\n\r\n");
   EXPECT_THAT(get, StartsWith("HTTP/1.1 503 Service Unavailable\r\n"));
@@ -93,7 +93,7 @@ TEST_F(HttpServerTest, SendsLargePages) {
   EXPECT_EQ(page.size() - page.find("\r\n\r\n") - 4, 3000000u);
 }
 
-TEST_F(HttpServerTest, ClosesSilentConnections) {
+TEST_F(HttpServerTest, ClosesIdleConnections) {
   HttpLimits limits;
   limits.idle_timeout = absl::Milliseconds(20);
   limits.request_timeout = absl::Milliseconds(20);
@@ -109,7 +109,8 @@ TEST_F(HttpServerTest, BoundsConnections) {
   EXPECT_EQ(Ask("GET /readyz HTTP/1.0\r\n\r\n"), "");
 }
 
-// Asks once and stays. Tells when it was answered, then when the server has closed.
+// Sends one request and keeps the connection open. Sets `answered` when the response has arrived, and
+// `closed` when the server has closed the connection.
 env::Task<void> Stay(env::Env* env, env::Endpoint endpoint, std::promise<void>* answered,
                      std::promise<void>* closed) {
   auto connection = co_await env->transport.Connect(*env->executors[0], endpoint, absl::Seconds(10));
@@ -130,13 +131,14 @@ env::Task<void> Stay(env::Env* env, env::Endpoint endpoint, std::promise<void>* 
   closed->set_value();
 }
 
-// On one event loop, so that the server waits for the next request before anybody hears its answer.
+// With a single event loop, the server is already waiting for the next request when a client gets its
+// response.
 class FullHttpServerTest : public HttpServerTest {
  protected:
   FullHttpServerTest() : HttpServerTest(1) {}
 };
 
-TEST_F(FullHttpServerTest, WhoIsIdleLongestMakesRoom) {
+TEST_F(FullHttpServerTest, EvictsOldestConnection) {
   HttpLimits limits;
   limits.connections = 2;
   Serve(limits);

@@ -1,5 +1,4 @@
-// Names of fields and tokens in their values, where the case of letters doesn't count (RFC 9110, 5.1
-// and 5.6.2).
+// Case-insensitive comparison for HTTP field names and tokens (RFC 9110, sections 5.1 and 5.6.2).
 #pragma once
 
 #include <algorithm>

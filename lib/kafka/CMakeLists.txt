@@ -59,7 +59,7 @@ dohle_library(kafka_messages
   DEPS kafka_other_messages)
 add_dependencies(kafka_encoding kafka_protocol)
 
-# What users link: the messages and everything around them.
+# The library that other targets link. It contains the messages, record batches and compression.
 dohle_library(kafka
   SRCS compression.cc compression_streams.cc control_record.cc error_code.cc record.cc record_batch.cc record_batch_builder.cc
     compressor.cc group_partition.cc

@@ -1,4 +1,5 @@
-// Whole messages to and from bytes, in the forms that Kafka stores them in.
+// Encodes and decodes complete messages, including the prefixed forms in which Kafka stores them. A decoded
+// message points into the input bytes, which must outlive it.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +12,8 @@
 
 namespace dohle::kafka {
 
-// The message and nothing behind it. Borrows from `bytes`.
+// Decodes a message that must fill `bytes` exactly. Returns kInvalidArgument if it is malformed or is
+// followed by more bytes, and kUnimplemented if the version is unknown.
 template <typename M>
 absl::Status DecodeWhole(std::string_view bytes, int16_t version, M* message) {
   Reader reader(bytes);
@@ -51,8 +53,8 @@ std::string EncodeVersionPrefixed(const M& message, int16_t version) {
   return BytesOrDie(TryEncodeVersionPrefixed(message, version));
 }
 
-// Borrows from `bytes`. kUnimplemented for a version that we don't know. Returns the version by `version` if
-// not null.
+// Decodes an int16 version, followed by the message. Stores the version in `version` unless that is null.
+// Returns kUnimplemented if the version is unknown.
 template <typename M>
 absl::Status DecodeVersionPrefixed(std::string_view bytes, M* message, int16_t* version = nullptr) {
   Reader reader(bytes);
@@ -76,15 +78,15 @@ std::string EncodeCoordinatorKey(const Key& key) {
   return BytesOrDie(TryEncodeCoordinatorKey(key));
 }
 
-// The type of a coordinator's record, to be compared with Key::kCoordinatorRecordType; -1 if `key` is too
-// short.
+// Returns the record type in a coordinator record's key, which can be compared with
+// Key::kCoordinatorRecordType. Returns -1 if `key` is too short.
 inline int16_t CoordinatorRecordType(std::string_view key) {
   Reader reader(key);
   const int16_t type = reader.Int16();
   return reader.ok() ? type : int16_t{-1};
 }
 
-// Borrows. The caller has looked at the type.
+// Decodes a coordinator record's key. Returns kInvalidArgument if it is malformed or has another record type.
 template <typename Key>
 absl::Status DecodeCoordinatorKey(std::string_view bytes, Key* key) {
   if (CoordinatorRecordType(bytes) != Key::kCoordinatorRecordType) {

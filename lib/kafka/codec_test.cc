@@ -1,4 +1,4 @@
-// Reader and Writer against bytes written by hand.
+// Tests Reader and Writer against hand-written bytes.
 #include <gtest/gtest.h>
 
 #include <functional>
@@ -86,7 +86,7 @@ TEST(WriterTest, SplicesLargeBorrowedRecordsOnly) {
   EXPECT_EQ(flat->substr(4), "small" + large + std::string(Writer::kMinSpliceSize, 'o') + "\7");
 }
 
-// A file of fixed content.
+// A read-only file with fixed content.
 class FixedFile : public env::File {
  public:
   explicit FixedFile(std::string content) : content_(std::move(content)) {}
@@ -153,7 +153,7 @@ TEST(ReaderTest, RoundTripsTheExtremes) {
   EXPECT_TRUE(r.ok());
 }
 
-TEST(ReaderTest, FailsOnceAndThenGivesZeros) {
+TEST(ReaderTest, ReturnsZerosAfterFirstFailure) {
   Reader r(std::string_view("\x01\x02\x03", 3));
   EXPECT_EQ(r.Int32(), 0);
   EXPECT_FALSE(r.ok());
@@ -185,7 +185,7 @@ TEST(ReaderTest, RefusesNullWhereAValueIsRequired) {
   EXPECT_TRUE(nullable.ok());
 }
 
-TEST(ReaderTest, RefusesVarintsWithoutEnd) {
+TEST(ReaderTest, RejectsOverlongVarints) {
   Reader r(std::string_view("\xff\xff\xff\xff\xff\x01", 6));
   r.UnsignedVarint();
   EXPECT_FALSE(r.ok());

@@ -17,7 +17,7 @@ namespace dohle::kafka {
 namespace {
 
 constexpr std::string_view kNames[] = {"none", "gzip", "snappy", "lz4", "zstd"};
-constexpr size_t kSnappyBlockSize = 32 * 1024;  // snappy-java's
+constexpr size_t kSnappyBlockSize = 32 * 1024;  // The default block size of snappy-java.
 constexpr size_t kPiece = 64 * 1024;
 
 Status LibraryError(std::string_view library, std::string_view what) {
@@ -27,7 +27,7 @@ Status LibraryError(std::string_view library, std::string_view what) {
 StatusOr<std::string> CompressGzip(std::string_view data, int level) {
   z_stream stream{};
   const int zlib_level = level == kDefaultCompressionLevel ? Z_DEFAULT_COMPRESSION : std::clamp(level, 1, 9);
-  constexpr int kGzipWindow = 15 + 16;  // 16 asks zlib for the gzip format
+  constexpr int kGzipWindow = 15 + 16;  // Adding 16 selects the gzip format.
   constexpr int kMemoryLevel = 8;
   if (deflateInit2(&stream, zlib_level, Z_DEFLATED, kGzipWindow, kMemoryLevel, Z_DEFAULT_STRATEGY) != Z_OK) {
     return MakeStatus(StatusCode::kResourceExhausted, "zlib: no memory");

@@ -1,9 +1,11 @@
-// The codecs of record batches: gzip (RFC 1952), snappy (in the framing of snappy-java, "xerial"; raw too
-// when reading), lz4 (a frame of independent blocks, as the Java client demands) and zstd (RFC 8878,
-// KIP-110).
+// The compression codecs of record batches:
+//   gzip    RFC 1952.
+//   snappy  The "xerial" framing of snappy-java. Raw snappy can also be read.
+//   lz4     A frame of independent blocks, as the Java client requires.
+//   zstd    RFC 8878 and KIP-110.
 //
-// Output is always bounded by the caller and produced piece by piece: a small input that claims to be huge
-// costs nothing. No state between calls: any thread.
+// The caller always limits the size of the decompressed output, which is produced incrementally. A small
+// input that claims to be huge therefore does not cause a large allocation. The functions are thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -17,33 +19,35 @@
 
 namespace dohle::kafka {
 
-// The numbers are those of a batch's attributes.
+// The values are the codec ids in the attributes of a batch.
 enum class Codec : int8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 = 3, kZstd = 4 };
 
-// Nothing for a number or name that is no codec. Names are those of `compression.type`.
+// Return nullopt for an unknown id or name. The names are the values of the `compression.type` setting.
 std::optional<Codec> CodecFromId(int id);
 std::optional<Codec> CodecFromName(std::string_view name);
 std::string_view Name(Codec codec);
 
-// The codec's own default. Otherwise gzip 1 to 9, lz4 1 to 17, zstd -131072 to 22 (KIP-390); snappy has none.
-// Beyond the range: its end.
+// Selects the default level of the codec. Other valid levels are 1 to 9 for gzip, 1 to 17 for lz4, and
+// -131072 to 22 for zstd (KIP-390). snappy has no levels. A level outside the codec's range is clamped.
 inline constexpr int kDefaultCompressionLevel = INT32_MIN;
 
-// kResourceExhausted if out of memory, kInternal if the library fails.
+// Returns the compressed data. Returns kResourceExhausted if memory runs out, and kInternal if the codec's
+// library fails.
 absl::StatusOr<std::string> Compress(Codec codec, std::string_view data,
                                      int level = kDefaultCompressionLevel);
 
-// kInvalidArgument if malformed or cut off, kResourceExhausted if the result would have more than `max_size`
-// bytes.
+// Returns the decompressed data. Returns kInvalidArgument if the input is malformed or truncated, and
+// kResourceExhausted if the result would exceed `max_size` bytes.
 absl::StatusOr<std::string> Decompress(Codec codec, std::string_view data, size_t max_size);
 
-// An LZ4 frame whose blocks depend on each other is valid, but Java doesn't read it, and Decompress neither:
-// the same data as Compress makes it. Nothing if `frame` is none of those, malformed, or of more than
-// `max_size` bytes.
+// Recompresses an LZ4 frame with dependent blocks into one with independent blocks. Dependent blocks are
+// valid LZ4, but neither Java nor Decompress() can read them. Returns nullopt if `frame` has independent
+// blocks, is malformed, or decompresses to more than `max_size` bytes.
 std::optional<std::string> RewriteDependentLz4(std::string_view frame, size_t max_size);
 
-// Decompresses piece by piece. `data` must outlive it. Memory: the window of the codec (zstd: at most 128
-// MiB, touched only as far as used; snappy: one block, of at most `max_block_size` bytes).
+// Decompresses data incrementally. `data` must outlive the object, which is not thread-safe. It needs memory
+// for the codec's window. For zstd that is at most 128 MiB, of which only the used part is touched. For
+// snappy it is one block of at most `max_block_size` bytes.
 class Decompressor {
  public:
   virtual ~Decompressor() = default;
@@ -51,7 +55,8 @@ class Decompressor {
   static absl::StatusOr<std::unique_ptr<Decompressor>> Open(Codec codec, std::string_view data,
                                                             size_t max_block_size);
 
-  // Up to `size` (> 0) bytes; 0 at the end of the data. kInvalidArgument if malformed or cut off.
+  // Reads up to `size` bytes and returns their number, or 0 at the end of the data. `size` must be positive.
+  // Returns kInvalidArgument if the input is malformed or truncated.
   virtual absl::StatusOr<size_t> Read(char* buffer, size_t size) = 0;
 };
 

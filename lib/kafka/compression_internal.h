@@ -1,4 +1,4 @@
-// What compression.cc and compression_streams.cc share.
+// Private declarations that the compression sources share.
 #pragma once
 
 #include <cstddef>
@@ -9,11 +9,11 @@
 
 namespace dohle::kafka {
 
-// All that `stream`, of that codec, has; fails as Decompress does.
+// Reads `stream` to its end. Returns the same errors as Decompress().
 absl::StatusOr<std::string> ReadAll(Decompressor& stream, Codec codec, size_t max_size);
 
-// The framing of snappy-java: a header of magic, version and oldest compatible version, then blocks, each an
-// int32 of its compressed size and a raw snappy block.
+// The snappy-java framing starts with a magic string, a version and the oldest compatible version. Each block
+// then consists of its compressed size as an int32, followed by raw snappy data.
 inline constexpr std::string_view kXerialMagic{"\x82SNAPPY\0", 8};
 inline constexpr std::string_view kXerialVersions{"\0\0\0\1\0\0\0\1", 8};
 

@@ -16,7 +16,8 @@
 namespace dohle::kafka {
 namespace {
 
-constexpr int kMaxZstdWindowLog = 27;  // what zstd -22 writes, and the Java client reads
+// This is the largest window that zstd level 22 uses and that the Java client accepts.
+constexpr int kMaxZstdWindowLog = 27;
 
 Status Malformed(std::string_view codec, std::string_view what) {
   return MakeStatus(StatusCode::kInvalidArgument, "malformed {} data: {}", codec, what);
@@ -47,7 +48,7 @@ class Gzip : public Decompressor {
   }
 
   bool Open() {
-    constexpr int kGzipWindow = 15 + 16;  // 16 asks zlib for the gzip format
+    constexpr int kGzipWindow = 15 + 16;  // Adding 16 selects the gzip format.
     open_ = inflateInit2(&stream_, kGzipWindow) == Z_OK;
     return open_;
   }
@@ -60,7 +61,7 @@ class Gzip : public Decompressor {
       Feed();
       if (ended_) {
         if (stream_.avail_in == 0) return 0;
-        // RFC 1952: a file may be several members.
+        // A gzip file may consist of several members (RFC 1952).
         if (inflateReset(&stream_) != Z_OK) return Malformed("gzip", "reset");
         ended_ = false;
       }
@@ -111,10 +112,11 @@ class Snappy : public Decompressor {
   }
 
  private:
-  // Takes a compressed block off data_; an empty one if only headers are left.
+  // Removes the next compressed block from data_ and returns it. The block is empty if only headers were
+  // left.
   StatusOr<std::string_view> NextBlock() {
     if (!framed_) return std::exchange(data_, {});
-    // Streams may be concatenated, each with its header.
+    // Several streams may be concatenated, and each has its own header.
     while (data_.starts_with(kXerialMagic)) {
       const size_t header = kXerialMagic.size() + kXerialVersions.size();
       if (data_.size() < header) return Malformed("snappy", "cut off");
@@ -138,7 +140,8 @@ class Snappy : public Decompressor {
     if (!snappy::GetUncompressedLength(compressed.data(), compressed.size(), &size)) {
       return Malformed("snappy", "length of a block");
     }
-    // 3 bytes of a copy make at most 64 of output: a length beyond that is a lie, told before any allocation.
+    // A snappy copy element of 3 bytes yields at most 64 bytes. A length beyond this ratio must be forged, so
+    // it is rejected before any memory is allocated.
     constexpr size_t kMaxRatio = 64;
     if (size > max_block_size_) {
       return MakeStatus(StatusCode::kResourceExhausted, "snappy block of more than {} bytes",
@@ -156,15 +159,16 @@ class Snappy : public Decompressor {
   std::string_view data_;
   size_t max_block_size_;
   bool framed_ = false;
-  std::string block_;  // of which used_ bytes have been given out
+  std::string block_;  // The current block, of which used_ bytes have been returned.
   size_t used_ = 0;
 };
 
 constexpr std::string_view kLz4Magic = "\x04\x22\x4d\x18";
-constexpr int kIndependentBlocks = 0x20;  // of the flags that follow the magic
+constexpr int kIndependentBlocks = 0x20;  // A bit in the flag byte that follows the magic number.
 
-// As Java's clients and brokers read it, which is less than the format has: what they can't read may not be
-// stored. One frame, of blocks that stand alone, without a dictionary; whatever follows it isn't looked at.
+// Accepts only the subset of the LZ4 format that Java clients and brokers can read, because other data must
+// never be stored. That subset is one frame of independent blocks without a dictionary. Bytes after the frame
+// are ignored.
 class Lz4 : public Decompressor {
  public:
   explicit Lz4(std::string_view data, bool dependent_blocks = false)
@@ -192,7 +196,7 @@ class Lz4 : public Decompressor {
 
  private:
   Status CheckFrame() {
-    constexpr int kReservedFlags = 0x03;  // one is a dictionary's by now
+    constexpr int kReservedFlags = 0x03;  // One of these bits now announces a dictionary id.
     if (data_.size() <= kLz4Magic.size()) return Malformed("lz4", "cut off");
     if (!data_.starts_with(kLz4Magic)) return Malformed("lz4", "no frame");
     const int flags = data_[kLz4Magic.size()];
@@ -204,7 +208,7 @@ class Lz4 : public Decompressor {
   }
 
   std::string_view data_;
-  const bool dependent_blocks_;  // are read, too
+  const bool dependent_blocks_;  // Whether dependent blocks are accepted as well.
   LZ4F_dctx* context_ = nullptr;
   bool frame_begun_ = false;
   bool frame_ended_ = false;

@@ -63,13 +63,13 @@ TEST_P(CodecTest, BoundsItsOutput) {
   EXPECT_FALSE(Decompress(GetParam(), bomb, zeros.size() - 1).ok());
 }
 
-TEST_P(CodecTest, NoticesEveryCut) {
+TEST_P(CodecTest, DetectsTruncatedInput) {
   if (GetParam() == Codec::kNone) return;
   const std::string data = Words(70000);
   const std::string compressed = *Compress(GetParam(), data);
   for (size_t size = 0; size < compressed.size(); size += size < 200 ? 1 : 97) {
     const auto back = Decompress(GetParam(), std::string_view(compressed).substr(0, size), kMax);
-    // Snappy's framing has no end mark: what ends between blocks is shorter but whole.
+    // The snappy framing has no end marker, so a stream that ends between two blocks is valid but shorter.
     if (back.ok()) {
       EXPECT_EQ(GetParam(), Codec::kSnappy);
       EXPECT_LT(back->size(), data.size());
@@ -78,7 +78,7 @@ TEST_P(CodecTest, NoticesEveryCut) {
   }
 }
 
-TEST_P(CodecTest, LevelsBeyondTheRangeAreItsEnds) {
+TEST_P(CodecTest, ClampsLevelsOutOfRange) {
   const std::string data = Words(5000);
   for (const int level : {-200000, -1, 0, 1, 6, 9, 12, 22, 100}) {
     const auto compressed = Compress(GetParam(), data, level);
@@ -139,8 +139,8 @@ TEST(CompressionTest, ReadsLz4NoFurtherThanJavaDoes) {
   }
 }
 
-TEST(CompressionTest, ASnappyBlockThatLiesAboutItsLengthAllocatesNothing) {
-  // A raw block that claims 2^31 bytes and holds none.
+TEST(CompressionTest, RejectsForgedSnappyLengthWithoutAllocating) {
+  // This raw block claims to hold 2^31 bytes, but is empty.
   EXPECT_EQ(Decompress(Codec::kSnappy, "\x80\x80\x80\x80\x08", size_t{1} << 32).status().code(),
             absl::StatusCode::kInvalidArgument);
 }

@@ -15,7 +15,7 @@ std::string ControlRecordKey(ControlRecordType type) {
 }
 
 StatusOr<ControlRecordType> ParseControlRecordKey(std::string_view key) {
-  // A newer version may have more fields behind; the type stays where it is.
+  // Accept newer versions, because they can only add fields after the type.
   Reader reader(key);
   const int16_t version = reader.Int16();
   const int16_t type = reader.Int16();
@@ -39,12 +39,12 @@ std::string EndTransactionBatch(BatchOptions options, bool commit, int32_t coord
                  ControlRecordKey(commit ? ControlRecordType::kCommit : ControlRecordType::kAbort),
                  EncodeVersionPrefixed(marker, 0));
   StatusOr<std::string> batch = builder.Build();
-  DOHLE_CHECK(batch.ok());  // nothing was compressed
+  DOHLE_CHECK(batch.ok());  // A small uncompressed batch cannot fail to build.
   return *std::move(batch);
 }
 
 StatusOr<int32_t> ParseEndTransactionValue(std::string_view value) {
-  // A newer version may have more fields behind; the epoch stays where it is.
+  // Accept newer versions, because they can only add fields after the epoch.
   Reader reader(value);
   const int16_t version = reader.Int16();
   const int32_t coordinator_epoch = reader.Int32();

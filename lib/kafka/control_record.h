@@ -1,8 +1,8 @@
-// Control records: what Kafka writes into a log for itself. Their batches have the control bit.
+// Control records are the records that Kafka itself writes to a log. Their batches have the control bit set.
 //
-// The key is int16 version (0), int16 type. The value of a transaction marker (abort, commit) is EndTxnMarker
-// behind its int16 version; that of the quorum's records (KIP-595, KIP-630, KIP-853) is the message alone,
-// which holds its version itself.
+// The key is an int16 version (0) followed by an int16 type. The value of a transaction marker (abort or
+// commit) is an int16 version followed by an EndTxnMarker. The value of a quorum record (KIP-595, KIP-630,
+// KIP-853) is just the message, which contains its own version field.
 #pragma once
 
 #include <cstdint>
@@ -25,13 +25,15 @@ enum class ControlRecordType : int16_t {
 };
 
 std::string ControlRecordKey(ControlRecordType type);
-// kInvalidArgument if too short, kUnimplemented for a type that we don't know (to be skipped).
+// Returns the type in a control record's key. Returns kInvalidArgument if the key is malformed, and
+// kUnimplemented for an unknown type. The caller should skip records of unknown types.
 absl::StatusOr<ControlRecordType> ParseControlRecordKey(std::string_view key);
 
-// The marker that ends a producer's transaction in a partition. `options` name producer, epoch and offsets.
+// Returns a batch with the marker that commits or aborts a producer's transaction in one partition. `options`
+// supplies the producer id, the producer epoch and the base offset.
 std::string EndTransactionBatch(BatchOptions options, bool commit, int32_t coordinator_epoch,
                                 int64_t timestamp_ms);
-// The coordinator epoch in the value of a transaction marker.
+// Returns the coordinator epoch from the value of a transaction marker.
 absl::StatusOr<int32_t> ParseEndTransactionValue(std::string_view value);
 
 }  // namespace dohle::kafka

@@ -1,4 +1,4 @@
-// Numbers in network order, as everything of Kafka's is, at any alignment.
+// Loads and stores big-endian integers, which all Kafka formats use. The addresses need not be aligned.
 #pragma once
 
 #include <cstdint>

@@ -142,7 +142,7 @@ constexpr ErrorInfo kErrors[] = {
 };
 
 const ErrorInfo* Find(int16_t code) {
-  // Codes have no gaps.
+  // The codes are consecutive, so a code can be used as an index.
   const auto index = static_cast<size_t>(code - ToCode(kErrors[0].code));
   return index < std::size(kErrors) ? &kErrors[index] : nullptr;
 }

@@ -1,5 +1,5 @@
-// Kafka's error codes, as responses carry them (org.apache.kafka.common.protocol.Errors of 4.3.1; a
-// conformance test compares).
+// The error codes of the Kafka protocol. They match org.apache.kafka.common.protocol.Errors in Kafka 4.3.1,
+// which a conformance test verifies.
 #pragma once
 
 #include <cstdint>
@@ -146,14 +146,14 @@ enum class ErrorCode : int16_t {
   kShareSessionLimitReached = 133,
 };
 
-// The number that an error_code field takes.
+// Returns the value for an error_code field.
 constexpr int16_t ToCode(ErrorCode error) { return static_cast<int16_t>(error); }
-// A number that we don't know (a newer peer) is kUnknownServerError.
+// Converts the value of an error_code field. An unknown code from a newer peer becomes kUnknownServerError.
 ErrorCode ErrorFromCode(int16_t code);
 
-// "UNKNOWN_TOPIC_OR_PARTITION"
+// Returns Kafka's name for the error, such as "UNKNOWN_TOPIC_OR_PARTITION".
 std::string_view Name(ErrorCode error);
-// Whether clients try again by themselves.
+// Returns whether Kafka clients automatically retry after this error.
 bool IsRetriable(ErrorCode error);
 
 struct ErrorInfo {
@@ -161,7 +161,7 @@ struct ErrorInfo {
   std::string_view name;
   bool retriable;
 };
-// All, by code, ascending.
+// Returns all errors in ascending order of their codes.
 std::span<const ErrorInfo> AllErrors();
 
 }  // namespace dohle::kafka

@@ -13,14 +13,14 @@ TEST(ErrorCodeTest, NamesAndNumbers) {
   EXPECT_FALSE(IsRetriable(ErrorCode::kTopicAuthorizationFailed));
 }
 
-TEST(ErrorCodeTest, EveryCodeFindsItself) {
+TEST(ErrorCodeTest, EveryCodeRoundTrips) {
   for (const ErrorInfo& error : AllErrors()) {
     EXPECT_EQ(ErrorFromCode(ToCode(error.code)), error.code);
     EXPECT_EQ(Name(error.code), error.name);
   }
 }
 
-TEST(ErrorCodeTest, StrangersAreServerErrors) {
+TEST(ErrorCodeTest, UnknownCodesBecomeUnknownServerError) {
   EXPECT_EQ(ErrorFromCode(-2), ErrorCode::kUnknownServerError);
   EXPECT_EQ(ErrorFromCode(32767), ErrorCode::kUnknownServerError);
   EXPECT_EQ(ErrorFromCode(-32768), ErrorCode::kUnknownServerError);

@@ -5,7 +5,7 @@ namespace {
 
 constexpr uint32_t kReplacement = 0xFFFD;
 
-// Takes one code point off the front of `text`, which isn't empty.
+// Removes one code point from the front of `text`, which must not be empty, and returns it.
 uint32_t TakeCodePoint(std::string_view& text) {
   const auto lead = static_cast<uint8_t>(text[0]);
   size_t length = 1;

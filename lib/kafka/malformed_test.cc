@@ -1,5 +1,5 @@
-// Every decoder against bytes that are not what they should be. The fuzzers go further; this runs always, and
-// the same each time.
+// Feeds malformed input to every decoder. The fuzzers are more thorough, but these tests are deterministic
+// and part of every test run.
 #include <gtest/gtest.h>
 
 #include <random>
@@ -18,7 +18,7 @@ namespace {
 
 constexpr size_t kMostBytes = 1 << 20;
 
-// Bytes among which small numbers are frequent, so that lengths and counts are often plausible.
+// Returns random bytes that are mostly small numbers, so that lengths and counts are often plausible.
 std::string Plausible(std::mt19937& random, size_t size) {
   std::string bytes(size, '\0');
   for (char& byte : bytes)
@@ -27,7 +27,7 @@ std::string Plausible(std::mt19937& random, size_t size) {
   return bytes;
 }
 
-// A message that decodes, or nothing if chance didn't give one.
+// Returns a random message that can be decoded, or nullopt if none was found.
 std::optional<std::string> Sample(const MessageInfo& info, int16_t version, std::mt19937& random) {
   for (int tries = 0; tries < 200; ++tries) {
     const std::string bytes = Plausible(random, 600);
@@ -36,7 +36,8 @@ std::optional<std::string> Sample(const MessageInfo& info, int16_t version, std:
   return std::nullopt;
 }
 
-// What is decoded can be encoded, and that is decoded to the same.
+// Checks that a decodable message can be encoded again, and that a second round trip does not change the
+// bytes.
 void ExpectStable(const MessageInfo& info, int16_t version, std::string_view bytes) {
   const auto once = info.reencode(bytes, version);
   if (!once.ok()) return;
@@ -46,7 +47,7 @@ void ExpectStable(const MessageInfo& info, int16_t version, std::string_view byt
   ASSERT_TRUE(info.print(bytes, version).ok());
 }
 
-TEST(MalformedTest, MessagesCutOffAnywhereFail) {
+TEST(MalformedTest, TruncatedMessagesFail) {
   std::mt19937 random(4711);
   size_t samples = 0;
   size_t all = 0;
@@ -58,7 +59,7 @@ TEST(MalformedTest, MessagesCutOffAnywhereFail) {
       ++samples;
       ExpectStable(info, version, *sample);
       for (size_t size = 0; size < sample->size(); ++size) {
-        // Copied to its exact size, so that the sanitizer sees a read beyond.
+        // Copy to a buffer of the exact size, so that AddressSanitizer detects reads past the end.
         const std::vector<char> cut(sample->begin(), sample->begin() + static_cast<ptrdiff_t>(size));
         ASSERT_FALSE(info.measure({cut.data(), cut.size()}, version).ok())
             << info.name << " v" << version << " of " << size;
@@ -85,7 +86,7 @@ TEST(MalformedTest, MessagesWithFlippedBitsFailOrAreStable) {
 }
 
 TEST(MalformedTest, HugeCountsAllocateNothing) {
-  // 0x7f… as every length there is: each decoder must refuse it before it allocates.
+  // These bytes make every length huge. Each decoder must reject the length before it allocates memory.
   for (const MessageInfo& info : AllMessages()) {
     for (int16_t version = info.versions.min; version <= info.versions.max; ++version) {
       info.measure(std::string(64, '\x7f'), version).IgnoreError();
@@ -94,13 +95,13 @@ TEST(MalformedTest, HugeCountsAllocateNothing) {
   }
 }
 
-TEST(MalformedTest, SmallElementsDoNotBecomeAMultipleInMemory) {
-  // Groups of three bytes each.
+TEST(MalformedTest, LimitsMemoryOfArraysWithSmallElements) {
+  // Each group takes three bytes on the wire.
   OffsetFetchRequest groups;
   groups.groups.resize(500'000);
   for (auto& group : groups.groups) group.topics.reset();
   EXPECT_FALSE(DecodeWhole(EncodeWhole(groups, 8), 8, &groups).ok());
-  // The same cut up: no array is large by itself.
+  // The limit also applies if the elements are spread over many small arrays.
   OffsetFetchRequest topics;
   topics.groups.resize(1'000);
   for (auto& group : topics.groups) group.topics.emplace().resize(500);
@@ -115,7 +116,8 @@ void ExpectDecoded(const M& message) {
   EXPECT_TRUE(status.ok()) << M::kName << ": " << status;
 }
 
-// The leanest that there are: each partition with one replica, and nothing to say of it.
+// These are the densest legitimate messages: each partition has one replica and otherwise only default
+// values.
 TEST(MalformedTest, MessagesAboutVeryManyPartitionsAreDecoded) {
   constexpr size_t kPartitions = 400'000;
   {
@@ -167,7 +169,7 @@ std::string Batch(Codec codec) {
   return *builder.Build();
 }
 
-// Reads all that can be read; true if all was well.
+// Reads all records of the batch, and returns whether the batch is valid.
 bool ReadAll(std::string_view bytes) {
   const std::vector<char> exact(bytes.begin(), bytes.end());
   const auto batch = RecordBatchView::Parse({exact.data(), exact.size()});
@@ -197,7 +199,7 @@ TEST(MalformedTest, BatchesWithFlippedBits) {
   }
 }
 
-TEST(MalformedTest, BatchesWhosePayloadIsCutOff) {
+TEST(MalformedTest, BatchesWithTruncatedPayloadFail) {
   for (int id = 0; id <= 4; ++id) {
     const std::string batch = Batch(*CodecFromId(id));
     for (size_t size = kBatchHeaderSize; size < batch.size(); ++size) {

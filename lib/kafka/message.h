@@ -1,9 +1,10 @@
-// What every generated message header needs. Include the message itself:
-// "lib/kafka/messages/produce_request.h".
+// The common declarations of the generated message headers. Include the header of a message instead of this
+// one, for example "lib/kafka/messages/produce_request.h".
 //
-// A message is a plain struct that holds the fields of all its versions. A field that a version doesn't have
-// keeps its default when decoded, and is left out when encoded. Defaults are Kafka's: note that a nullable
-// field defaults to empty, not to null, unless its schema says `= null`.
+// A message is a plain struct with the fields of all its versions. A field that is missing from a version
+// keeps its default value when decoded, and is omitted when encoded. The defaults are the same as in Kafka.
+// In particular, a nullable field defaults to empty rather than null, unless its schema specifies `= null` or
+// its type is `records`.
 #pragma once
 
 #include <cstdint>
@@ -22,17 +23,19 @@ namespace dohle::kafka {
 class Reader;
 class Writer;
 
-// For each message M there are:
+// These functions are generated for each message M:
 //
 // absl::Status Decode(Reader&, int16_t version, M* out);
-//   Borrows from the reader's buffer. kInvalidArgument if malformed (then *out is unspecified),
-//   kUnimplemented if there is no such version. After a whole message the caller checks reader.empty().
+//   Decodes a message, which points into the reader's buffer. Returns kUnimplemented for an unknown version.
+//   Returns kInvalidArgument for malformed input, and *out is then unspecified. To reject trailing bytes, the
+//   caller must check reader.empty().
 // size_t EncodedSize(const M&, int16_t version);
-//   Exactly what Encode produces, file slices included.
+//   Returns the exact number of bytes that Encode() produces, including file slices.
 // void Encode(const M&, int16_t version, Writer&);
-//   `version` must be one of M::kVersions. A field that the version lacks is dropped, whether ignorable or
-//   not: whoever builds a message for an old version knows what it can't say.
+//   Encodes a message. `version` must be in M::kVersions. Fields that the version lacks are silently dropped,
+//   even if they are not ignorable, so the caller must take the limits of old versions into account.
 // std::string ToString(const M&);
-//   One line for debugging, bounded in length. Shows fields of all versions, and secrets.
+//   Returns one line of bounded length for debugging. It shows the fields of all versions, including secrets.
+//   The caller must link the library kafka_inspection.
 
 }  // namespace dohle::kafka

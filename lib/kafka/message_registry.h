@@ -1,5 +1,5 @@
-// Every message by name, for tools that don't know at compile time what they read: conformance tests,
-// fuzzers, dumps.
+// A table of all messages, for tools that choose the message type at run time, such as conformance tests and
+// fuzzers.
 #pragma once
 
 #include <cstdint>
@@ -15,19 +15,19 @@
 namespace dohle::kafka {
 
 struct MessageInfo {
-  std::string_view name;  // "ProduceRequest"
-  std::string_view kind;  // of its schema: request, response, metadata_record, …
-  int key;                // of the API or the record type, -1 if it has none
+  std::string_view name;  // For example, "ProduceRequest".
+  std::string_view kind;  // The kind in the schema, such as "request" or "metadata_record".
+  int key;                // The API key or record type, or -1 if the message has none.
   VersionRange versions;
-  // Decodes all of `bytes` and encodes it again; with EncodedSize held against the result.
+  // Decodes all of `bytes` and encodes the message again. Aborts if EncodedSize() disagrees with the result.
   absl::StatusOr<std::string> (*reencode)(std::string_view bytes, int16_t version);
-  // Decodes one message from the beginning of `bytes` and gives the number of bytes that it takes.
+  // Decodes one message from the start of `bytes` and returns its size in bytes.
   absl::StatusOr<size_t> (*measure)(std::string_view bytes, int16_t version);
-  // Decodes all of `bytes` and prints it.
+  // Decodes all of `bytes` and returns the message as text.
   absl::StatusOr<std::string> (*print)(std::string_view bytes, int16_t version);
 };
 
-// Sorted by name.
+// Returns all messages, sorted by name.
 std::span<const MessageInfo> AllMessages();
 
 template <typename M>

@@ -1,4 +1,5 @@
-// Every message decoder. The first four bytes pick message and version, the rest is the message.
+// Fuzzes all message decoders. The first four bytes select the message and its version, and the rest is
+// decoded.
 #include "lib/base/check.h"
 #include "lib/kafka/message_registry.h"
 #include "lib/kafka/messages/metadata_record.h"

@@ -1,4 +1,4 @@
-// The generated code on messages whose bytes are known.
+// Tests the generated code on messages with a known encoding.
 #include <gtest/gtest.h>
 
 #include "lib/kafka/message_registry.h"
@@ -70,7 +70,7 @@ TEST(MessagesTest, TaggedFieldsAreWrittenOnlyWhenTheyDiffer) {
   const size_t plain = EncodedSize(response, 18);
   auto& partition = response.responses[0].partitions[0];
   partition.current_leader.leader_id = 5;
-  // tag, size, leader id, leader epoch, no tags of its own
+  // The field adds its tag, its size, the leader id, the leader epoch and an empty tag section.
   EXPECT_EQ(EncodedSize(response, 18), plain + 1 + 1 + 4 + 4 + 1);
   FetchResponse decoded;
   const std::string bytes = Bytes(response, 18);
@@ -79,7 +79,7 @@ TEST(MessagesTest, TaggedFieldsAreWrittenOnlyWhenTheyDiffer) {
   EXPECT_EQ(EncodedSize(response, 11), EncodedSize(FetchResponse(decoded), 11));
 }
 
-TEST(MessagesTest, NullOnlyWhereTheVersionKnowsIt) {
+TEST(MessagesTest, EncodesNullOnlyInNullableVersions) {
   MetadataRequest request;
   request.topics.reset();
   EXPECT_EQ(Bytes(request, 0), std::string("\0\0\0\0", 4));

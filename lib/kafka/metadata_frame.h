@@ -1,4 +1,6 @@
-// The frame around a metadata record (KIP-631), for the generated metadata_record.cc only.
+// Reads and writes the frame of a metadata record (KIP-631). The frame consists of three unsigned varints:
+// the frame version, the record type and the record version. Only the generated metadata_record.cc uses this
+// header.
 #pragma once
 
 #include <string>

@@ -65,7 +65,7 @@ class Printer {
       text_ += std::to_string(value);
     } else {
       text_ += '{';
-      if (!full()) PrintFields(*this, value);  // the generated one of that struct
+      if (!full()) PrintFields(*this, value);  // PrintFields() is generated for each struct.
       text_ += '}';
     }
   }

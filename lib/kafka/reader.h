@@ -1,9 +1,13 @@
-// Reader: takes the primitives of Kafka's protocol from a buffer (KIP-482 for the flexible forms).
+// Reader decodes the primitive types of the Kafka protocol from a buffer, including the flexible forms of
+// KIP-482. The values that it returns point into the buffer, which must outlive them. The class is not
+// thread-safe.
 //
-// Sticky: the first malformed or missing byte fails the reader, and every later read gives zeros. So decoders
-// read on without looking and ask status() once. Never reads past its end; every length is held against the
-// bytes that remain before anything is allocated, and arrays against what the whole message may take in
-// memory: an element of three bytes can become one of a hundred. What it returns borrows from the buffer.
+// Errors are sticky. After the first malformed or missing byte, every read returns zero or an empty value. A
+// decoder can therefore read all fields and check status() once at the end.
+//
+// Reader is safe for untrusted input. It never reads past the end of the buffer, and it checks every length
+// against the remaining bytes before memory is allocated. It also limits the total memory of the decoded
+// arrays, because an element of three bytes on the wire can take a hundred bytes in memory.
 #pragma once
 
 #include <cstddef>
@@ -21,8 +25,8 @@ namespace dohle::kafka {
 
 class Reader {
  public:
-  // What the elements of all arrays may take: so much, and so many times the buffer's size. Enough for
-  // answers about millions of partitions.
+  // The decoded arrays of one message may take kFreeMemory bytes plus kMemoryPerByte times the size of the
+  // buffer. That is enough for responses with millions of partitions.
   static constexpr size_t kFreeMemory = size_t{16} << 20;
   static constexpr size_t kMemoryPerByte = 4;
 
@@ -33,9 +37,9 @@ class Reader {
         memory_left_(kFreeMemory + kMemoryPerByte * buffer.size()) {}
 
   bool ok() const { return error_ == nullptr; }
-  // kInvalidArgument with what was wrong and where, once a read has failed.
+  // Returns OK, or kInvalidArgument with the reason and the position of the first failure.
   absl::Status status() const;
-  // `error` must be a literal. The first failure stays.
+  // Marks the reader as failed. `error` must be a string literal. Only the first failure is recorded.
   void Fail(const char* error);
 
   bool empty() const { return cursor_ == end_; }
@@ -52,15 +56,15 @@ class Reader {
   double Float64();
   Uuid ReadUuid();
 
-  uint32_t UnsignedVarint();  // at most 5 bytes
-  int32_t Varint();           // zigzag, at most 5 bytes
-  int64_t Varlong();          // zigzag, at most 10 bytes
-  // The next `size` bytes; fails if there are fewer.
+  uint32_t UnsignedVarint();  // Reads at most 5 bytes.
+  int32_t Varint();           // Reads at most 5 bytes in zigzag encoding.
+  int64_t Varlong();          // Reads at most 10 bytes in zigzag encoding.
+  // Returns the next `size` bytes. Fails if fewer bytes remain.
   std::string_view Raw(size_t size);
   void Skip(size_t size) { Raw(size); }
 
-  // Lengths are compact (KIP-482) if `flexible`. Those without «Optional» fail on null; those with it fail on
-  // null unless `nullable`.
+  // If `flexible` is true, lengths have the compact form (KIP-482). The Optional methods accept null if
+  // `nullable` is true. In all other cases, null is an error.
   Text String(bool flexible);
   std::optional<Text> OptionalString(bool flexible, bool nullable);
   Text Bytes(bool flexible);
@@ -68,14 +72,16 @@ class Reader {
   Records ReadRecords(bool flexible) { return Records(Sized(BytesLength(flexible, false)).view()); }
   std::optional<Records> OptionalRecords(bool flexible, bool nullable);
 
-  // The number of elements, each of which takes at least `min_element_size` (> 0) bytes, and `element_memory`
-  // when it is decoded; -1 is null.
+  // Reads the length of an array, and returns -1 if the array is null or the read fails. Each element takes
+  // at least `min_element_size` bytes on the wire, which must be positive, and `element_memory` bytes when
+  // decoded.
   int64_t ArrayLength(bool flexible, bool nullable, size_t min_element_size, size_t element_memory = 0);
-  // Whether a nullable struct is there: a byte, negative for null.
+  // Reads the marker byte of a nullable struct, and returns whether the struct is present.
   bool Present(bool nullable);
 
-  // Tagged fields: calls `known(tag, field)` for each; `field` reads the value and nothing else. If `known`
-  // returns false the field is skipped, otherwise it must have been read to its end.
+  // Reads a section of tagged fields, and calls `known(tag, field)` for each of them. `field` is a Reader for
+  // just that field's value. If `known` returns false, the field is skipped. Otherwise it must have read the
+  // whole value.
   template <typename Known>
   void TaggedFields(Known&& known) {
     const uint32_t count = UnsignedVarint();
@@ -108,7 +114,7 @@ class Reader {
     return value;
   }
   uint64_t VarintBits(int max_bytes);
-  int64_t StringLength(bool flexible, bool nullable);  // -1: null, or failed
+  int64_t StringLength(bool flexible, bool nullable);  // Returns -1 for null and on failure.
   int64_t BytesLength(bool flexible, bool nullable);
   int64_t CheckedLength(int64_t length, bool nullable);
   Text Sized(int64_t length) { return length <= 0 ? Text() : Text(Raw(static_cast<size_t>(length))); }

@@ -134,7 +134,7 @@ bool RecordReader::Parse(size_t length, Record* record) {
   if (!Fill(length)) return Fail("is cut off");
   const std::string_view body = available_.substr(0, length);
   Reader reader(body);
-  reader.Int8();  // attributes, of which none is defined
+  reader.Int8();  // Skip the record attributes, which are unused.
   const int64_t timestamp_delta = reader.Varlong();
   const int32_t offset_delta = reader.Varint();
   record->key = OptionalBytes(reader);

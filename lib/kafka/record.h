@@ -1,4 +1,4 @@
-// The records within a batch (format v2, KIP-98), read one after the other, from compressed batches too.
+// Reads the records of a batch (format v2, KIP-98) one at a time. The batch may be compressed.
 #pragma once
 
 #include <cstdint>
@@ -58,19 +58,21 @@ struct RecordOutline {
 //
 //   DOHLE_ASSIGN_OR_RETURN(RecordReader reader, RecordReader::Open(batch, max_size));
 //   Record record;
-//   while (reader.Next(&record)) …
+//   while (reader.Next(&record)) { ... }
 //   DOHLE_RETURN_IF_ERROR(reader.status());
 //
-// A compressed batch is decompressed piece by piece: memory is the codec's window and the largest record. The
-// whole must not have more than `max_size` bytes. Checks all that a record claims: its sizes, its offset
-// within the batch, and that nothing is left behind the last one. Doesn't check the CRC.
+// A compressed batch is decompressed incrementally, so the reader needs memory only for the codec's window
+// and the largest record. The decompressed records may take at most `max_size` bytes in total. The reader
+// validates the lengths and the offset of each record, and rejects bytes after the last record. It does not
+// check the CRC. The class is not thread-safe.
 class RecordReader {
  public:
-  // The batch must outlive the reader. Fails for an unknown codec.
+  // The bytes of the batch must outlive the reader. Returns kInvalidArgument for an unknown codec or a
+  // negative record count.
   static absl::StatusOr<RecordReader> Open(const RecordBatchView& batch, size_t max_size);
 
-  // False at the end or on failure. What `record` views is gone with the next call, unless the batch is
-  // not compressed: then it lives as long as the batch.
+  // Reads the next record. Returns false at the end of the batch and on failure. For a compressed batch, the
+  // views in `record` are valid only until the next call. Otherwise they are valid as long as the batch is.
   bool Next(Record* record);
   // Reads and checks the next record like Next(), but discards its content. The memory that it needs does not
   // depend on the size of the record.
@@ -81,17 +83,17 @@ class RecordReader {
   // Returns how many bytes have been decompressed so far. The result is 0 for an uncompressed batch.
   size_t decompressed_bytes() const { return decompressed_; }
 
-  // OK; kInvalidArgument: malformed; kResourceExhausted: more than max_size.
+  // Returns kInvalidArgument if the batch is malformed, kResourceExhausted if it exceeds `max_size`, or OK.
   const absl::Status& status() const { return status_; }
-  // Whether it was the codec that failed, and no record.
+  // Returns whether the failure came from the codec rather than from a malformed record.
   bool decompression_failed() const { return decompression_failed_; }
 
  private:
   RecordReader(const RecordBatchView& batch, size_t max_size) : batch_(batch), max_size_(max_size) {}
 
   bool Fail(std::string_view what);
-  // Whether `size` bytes lie at available_; reads more if need be. At the end of the data fewer may lie
-  // there.
+  // Decompresses more data until `available_` holds at least `size` bytes. Returns false if the data ends
+  // earlier or an error occurs.
   bool Fill(size_t size);
   // Makes `buffer_` start with the available bytes, and leaves room for more. The caller needs `size` bytes.
   bool MakeRoom(size_t size);
@@ -114,7 +116,7 @@ class RecordReader {
 
   RecordBatchView batch_;
   size_t max_size_;
-  std::unique_ptr<Decompressor> stream_;  // null if the batch is not compressed
+  std::unique_ptr<Decompressor> stream_;  // Null if the batch is not compressed.
   // The decompressed bytes are kept here. Unlike a string, realloc neither copies nor clears a large buffer.
   std::unique_ptr<char, FreeBuffer> buffer_;
   size_t capacity_ = 0;

@@ -30,7 +30,8 @@ int32_t AddToSequence(int32_t sequence, int32_t increment) {
 }
 
 StatusOr<RecordBatchView> RecordBatchView::Parse(std::string_view bytes) {
-  // The old formats have their magic at the same place, and may be shorter than our header.
+  // Check the magic byte first. Older formats have it at the same position, but may be shorter than a v2
+  // header.
   if (bytes.size() > kMagicAt && LoadBigEndian<int8_t>(bytes.data() + kMagicAt) != kBatchMagic) {
     return MakeStatus(StatusCode::kUnimplemented, "record batch of magic {}",
                       LoadBigEndian<int8_t>(bytes.data() + kMagicAt));

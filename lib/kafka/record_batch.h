@@ -1,11 +1,23 @@
-// Record batches, format v2 (KIP-98): how records travel, lie on disk and are replicated.
+// Record batches in format v2 (KIP-98), the unit in which Kafka sends, stores and replicates records.
 //
-//   0 base offset i64 | 8 length i32, of what follows | 12 partition leader epoch i32 | 16 magic i8 = 2 | 17
-//   CRC-32C u32, of what follows | 21 attributes i16 | 23 last offset delta i32 | 27 base timestamp i64 | 35
-//   max timestamp i64 | 43 producer id i64 | 51 producer epoch i16 | 53 base sequence i32 | 57 record count
-//   i32 | 61 records, compressed as a whole
+//   Position  Type    Field
+//    0        int64   base offset
+//    8        int32   length of the rest of the batch
+//   12        int32   partition leader epoch
+//   16        int8    magic (2)
+//   17        uint32  CRC-32C of the rest of the batch
+//   21        int16   attributes
+//   23        int32   last offset delta
+//   27        int64   base timestamp
+//   35        int64   max timestamp
+//   43        int64   producer id
+//   51        int16   producer epoch
+//   53        int32   base sequence
+//   57        int32   record count
+//   61                records, which may be compressed as one block
 //
-// The CRC leaves out base offset and leader epoch, so a broker sets them in place.
+// The CRC does not cover the base offset and the leader epoch, so a broker can set them without recomputing
+// it.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +33,8 @@
 
 namespace dohle::kafka {
 
-inline constexpr size_t kBatchPrefixSize = 12;  // base offset and length: enough to know where the batch ends
+// The size of the base offset and the length, which are enough to find the end of a batch.
+inline constexpr size_t kBatchPrefixSize = 12;
 inline constexpr size_t kBatchHeaderSize = 61;
 inline constexpr int8_t kBatchMagic = 2;
 inline constexpr int64_t kNoTimestamp = -1;
@@ -29,26 +42,26 @@ inline constexpr int32_t kNoSequence = -1;
 
 enum class TimestampType { kCreateTime = 0, kLogAppendTime = 1 };
 
-// Bits of the attributes.
+// The bits of the attributes field.
 inline constexpr int16_t kCodecMask = 0x07;
 inline constexpr int16_t kLogAppendTimeBit = 0x08;
 inline constexpr int16_t kTransactionalBit = 0x10;
 inline constexpr int16_t kControlBit = 0x20;
 inline constexpr int16_t kDeleteHorizonBit = 0x40;
 
-// `sequence` + `increment`, wrapping from INT32_MAX to 0 as producers count.
+// Returns `sequence` + `increment`. Like a producer's sequence number, the sum wraps from INT32_MAX to 0.
 int32_t AddToSequence(int32_t sequence, int32_t increment);
 
-// Reads the header of a batch in place. Cheap to copy; borrows.
+// A read-only view of a batch that decodes header fields in place. It is cheap to copy, and the bytes must
+// outlive it.
 class RecordBatchView {
  public:
-  // `bytes` is at least kBatchHeaderSize long and begins with a batch; Parse is the way to get there with
-  // foreign bytes.
+  // `bytes` must start with a batch header of kBatchHeaderSize bytes. Use Parse() for unchecked input.
   explicit RecordBatchView(std::string_view bytes) : data_(bytes.data()) {}
 
-  // The batch at the beginning of `bytes`, of which sizes and magic have been checked and nothing else.
-  // kOutOfRange: `bytes` end within the batch. kInvalidArgument: sizes can't be. kUnimplemented: another
-  // magic.
+  // Returns the batch at the start of `bytes`. Only its length and its magic byte are checked. Returns
+  // kOutOfRange if the batch is truncated, kInvalidArgument if its length is impossible, and kUnimplemented
+  // if it has another magic value.
   static absl::StatusOr<RecordBatchView> Parse(std::string_view bytes);
 
   Offset base_offset() const { return Offset(Load<int64_t>(0)); }
@@ -65,19 +78,19 @@ class RecordBatchView {
   int32_t base_sequence() const { return Load<int32_t>(53); }
   int32_t record_count() const { return Load<int32_t>(57); }
 
-  // The whole batch in bytes, its header included.
+  // Returns the size of the batch in bytes, including the header.
   size_t size() const { return kBatchPrefixSize + static_cast<size_t>(length()); }
   std::string_view bytes() const { return {data_, size()}; }
-  // What lies behind the header, compressed if the batch is.
+  // Returns the bytes after the header. They are compressed if the batch is.
   std::string_view payload() const { return bytes().substr(kBatchHeaderSize); }
 
   Offset last_offset() const { return base_offset() + last_offset_delta(); }
   Offset next_offset() const { return last_offset() + 1; }
-  // kNoSequence if the batch has none.
+  // Returns the sequence number of the last offset, or kNoSequence if the batch has no sequence numbers.
   int32_t last_sequence() const;
   bool has_producer_id() const { return producer_id() > kNoProducerId; }
 
-  // Nothing if the bits name no codec.
+  // Returns the compression codec, or nullopt if the attributes contain an unknown codec id.
   std::optional<Codec> codec() const { return CodecFromId(attributes() & kCodecMask); }
   TimestampType timestamp_type() const {
     return (attributes() & kLogAppendTimeBit) != 0 ? TimestampType::kLogAppendTime
@@ -85,8 +98,8 @@ class RecordBatchView {
   }
   bool is_transactional() const { return (attributes() & kTransactionalBit) != 0; }
   bool is_control() const { return (attributes() & kControlBit) != 0; }
-  // When the cleaner may drop the batch's tombstones (KIP-534); it then stands in place of the base
-  // timestamp.
+  // Returns the time after which compaction may remove the batch's tombstones (KIP-534), if it is set. It is
+  // stored in the base timestamp field.
   std::optional<int64_t> delete_horizon_ms() const;
 
   uint32_t ComputeCrc() const;
@@ -101,28 +114,32 @@ class RecordBatchView {
   const char* data_;
 };
 
-// kDataLoss if the CRC doesn't match.
+// Returns kDataLoss if the CRC does not match.
 absl::Status CheckCrc(const RecordBatchView& batch);
-// What the header says of its own records, true of any batch that a broker stored: codec known, counts not
-// negative, no more records than offsets, offsets don't overflow. kInvalidArgument.
+// Checks the header invariants that hold for every stored batch, and returns kInvalidArgument on a violation.
+// The codec must be known, offsets and counts must not be negative, there must not be more records than
+// offsets, and the offsets must not overflow.
 absl::Status CheckHeader(const RecordBatchView& batch);
-// What holds besides for a batch fresh from a producer, whose offsets are dense: last offset delta = count -
-// 1, count > 0, and a sequence wherever there is a producer id. kInvalidArgument.
+// Performs CheckHeader() and the additional checks for a batch from a producer. The batch must not be empty,
+// and its offsets must have no gaps. If it has a producer id, it must have a producer epoch and, unless it is
+// a control batch, a sequence number. Returns kInvalidArgument on a violation.
 absl::Status CheckProducedHeader(const RecordBatchView& batch);
 
-// Walks over batches that lie one behind the other:
-//   for (BatchCursor cursor(bytes); auto batch = cursor.Next();) …
-// Ends at the end of the bytes, at a batch that they cut off (which is normal in a fetch), and at a malformed
-// one: see status().
+// Iterates over consecutive batches in a buffer, which must outlive the cursor:
+//
+//   for (BatchCursor cursor(bytes); auto batch = cursor.Next();) { ... }
+//
+// Iteration stops at the end of the buffer, at a truncated batch (which is normal in a fetch response), or at
+// a malformed batch. Use status() and rest() to distinguish these cases.
 class BatchCursor {
  public:
   explicit BatchCursor(std::string_view bytes) : rest_(bytes) {}
 
   std::optional<RecordBatchView> Next();
 
-  // What the last Next() without result stopped at; empty if that was the end.
+  // Returns the bytes that Next() has not consumed.
   std::string_view rest() const { return rest_; }
-  // OK, or why the bytes at rest() are no batch. A cut off batch is OK.
+  // Returns an error if rest() starts with a malformed batch. A truncated batch is not an error.
   const absl::Status& status() const { return status_; }
 
  private:
@@ -130,12 +147,14 @@ class BatchCursor {
   absl::Status status_;
 };
 
-// In-place changes. `batch` points to the first byte of a batch whose sizes have been checked.
+// These functions modify a batch in place. `batch` must point to the first byte of a batch whose length has
+// been checked.
 void SetBaseOffset(char* batch, Offset offset);
 void SetPartitionLeaderEpoch(char* batch, LeaderEpoch epoch);
-// Makes it a LogAppendTime batch: every record's timestamp is `timestamp_ms`. Computes the CRC anew.
+// Sets the timestamp type to LogAppendTime, so that every record has the timestamp `timestamp_ms`. Recomputes
+// the CRC.
 void SetLogAppendTime(char* batch, int64_t timestamp_ms);
-// Makes it a CreateTime batch whose newest record is of `max_timestamp_ms`. Computes the CRC anew.
+// Sets the timestamp type to CreateTime and the max timestamp to `max_timestamp_ms`. Recomputes the CRC.
 void SetCreateTime(char* batch, int64_t max_timestamp_ms);
 
 }  // namespace dohle::kafka

@@ -151,7 +151,7 @@ StatusOr<std::string> RecordBatchBuilder::Build() {
   out.Int32(static_cast<int32_t>(kBatchHeaderSize - kBatchPrefixSize + payload.size()));
   out.Int32(options_.partition_leader_epoch.value());
   out.Int8(kBatchMagic);
-  out.Uint32(0);  // the CRC, below
+  out.Uint32(0);  // The CRC is filled in below.
   out.Int16(static_cast<int16_t>(attributes));
   out.Int32(static_cast<int32_t>(std::max<int64_t>(last_delta_, 0)));
   out.Int64(base_timestamp_ms_);

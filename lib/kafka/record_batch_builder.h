@@ -1,4 +1,5 @@
-// Builds record batches of our own: metadata, offsets, transaction states, control records, compacted logs.
+// Builds the record batches that Dohle itself writes, for example for metadata, committed offsets, control
+// records and compacted logs.
 #pragma once
 
 #include <cstdint>
@@ -21,39 +22,41 @@ struct BatchOptions {
   LeaderEpoch partition_leader_epoch = kNoLeaderEpoch;
   Codec codec = Codec::kNone;
   int compression_level = kDefaultCompressionLevel;
-  // If set the batch is of type LogAppendTime with this time, otherwise of CreateTime.
+  // If set, the batch has the timestamp type LogAppendTime and this timestamp. Otherwise it has CreateTime.
   std::optional<int64_t> log_append_time_ms;
   ProducerId producer_id = kNoProducerId;
   ProducerEpoch producer_epoch{-1};
   int32_t base_sequence = kNoSequence;
   bool transactional = false;
   bool control = false;
-  // The cleaner's (KIP-534); takes the place of the base timestamp.
+  // The time after which compaction may remove tombstones (KIP-534). It replaces the base timestamp.
   std::optional<int64_t> delete_horizon_ms;
 };
 
 // The records are compressed while they are added, so a builder never holds a large batch in uncompressed
-// form.
+// form. The class is not thread-safe.
 class RecordBatchBuilder {
  public:
   explicit RecordBatchBuilder(const BatchOptions& options)
       : options_(options), compressor_(options.codec, options.compression_level) {}
 
-  // At the next offset.
+  // Appends a record at the next offset.
   void Append(int64_t timestamp_ms, std::optional<std::string_view> key,
               std::optional<std::string_view> value, std::span<const RecordHeader> headers = {});
-  // At `offset`, which is beyond that of the last record and less than 2^31 beyond the base offset.
+  // Appends a record at `offset`, which must be greater than the previous record's offset and less than 2^31
+  // above the base offset.
   void AppendAt(Offset offset, int64_t timestamp_ms, std::optional<std::string_view> key,
                 std::optional<std::string_view> value, std::span<const RecordHeader> headers = {});
   // Appends a record that was read from another batch. Its offset must satisfy the conditions of AppendAt().
   void AppendCopy(const Record& record);
-  // The batch covers the offsets up to this one, though its last records be gone: as compaction leaves it.
+  // Extends the batch's offset range to `last_offset` without adding a record. Compaction uses this to
+  // preserve the range of a batch whose last records were removed.
   void ExtendTo(Offset last_offset);
 
   int32_t count() const { return count_; }
   bool empty() const { return count_ == 0; }
   Offset next_offset() const { return options_.base_offset + (last_delta_ + 1); }
-  // Of the batch as it would be without compression.
+  // Returns the size in bytes that the batch would have without compression.
   size_t size() const { return kBatchHeaderSize + records_bytes_; }
 
   // Returns the whole batch. Fails if the codec fails or if the records exceed 1 GiB. The builder cannot be
@@ -75,7 +78,8 @@ class RecordBatchBuilder {
   int64_t max_timestamp_ms_ = kNoTimestamp;
 };
 
-// Bytes that a record adds to a batch; at most, for any delta.
+// Returns an upper bound for the number of bytes that a record adds to an uncompressed batch, for any offset
+// and timestamp.
 size_t MaxRecordSize(std::optional<std::string_view> key, std::optional<std::string_view> value,
                      std::span<const RecordHeader> headers = {});
 

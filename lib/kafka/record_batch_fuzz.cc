@@ -1,5 +1,5 @@
-// Batches, records and compression. The first byte picks what the rest is: bytes to decompress in one of the
-// codecs, or batches.
+// Fuzzes batches, records and compression. The first byte selects whether the input is treated as compressed
+// data, as the payload of a batch, or as a sequence of batches.
 #include <cstring>
 
 #include "lib/base/check.h"
@@ -40,7 +40,7 @@ void ReadBatches(std::string_view bytes) {
   while (const auto batch = cursor.Next()) ReadBatch(*batch);
 }
 
-// A header around the bytes, so that the fuzzer need not find one.
+// Wraps the payload in a valid header, so that the fuzzer does not have to discover one.
 void ReadAsPayload(std::string_view payload, uint8_t codec, uint8_t count) {
   std::string batch(kBatchHeaderSize, '\0');
   batch += payload;

@@ -33,7 +33,7 @@ std::vector<Record> Read(const RecordBatchView& batch, std::vector<std::string>*
   return records;
 }
 
-TEST(RecordBatchTest, HeaderSaysWhatTheBuilderWasTold) {
+TEST(RecordBatchTest, HeaderReflectsBuilderOptions) {
   BatchOptions options;
   options.base_offset = Offset(100);
   options.partition_leader_epoch = LeaderEpoch(7);
@@ -89,7 +89,7 @@ TEST(RecordBatchTest, RecordsRoundTripInEveryCodec) {
   }
 }
 
-TEST(RecordBatchTest, LargeRecordsOfCompressedBatchesComeWhole) {
+TEST(RecordBatchTest, ReadsLargeRecordsFromCompressedBatches) {
   BatchOptions options;
   options.codec = Codec::kZstd;
   RecordBatchBuilder builder(options);
@@ -137,7 +137,7 @@ TEST(RecordBatchTest, NoticesAFlippedBit) {
   EXPECT_EQ(CheckCrc(RecordBatchView(bytes)).code(), absl::StatusCode::kDataLoss);
 }
 
-TEST(RecordBatchTest, ParseTellsCutOffFromMalformed) {
+TEST(RecordBatchTest, ParseDistinguishesTruncatedFromMalformed) {
   const std::string bytes = ThreeRecords({});
   for (size_t size = 0; size < bytes.size(); ++size) {
     EXPECT_EQ(RecordBatchView::Parse(std::string_view(bytes).substr(0, size)).status().code(),
@@ -152,7 +152,7 @@ TEST(RecordBatchTest, ParseTellsCutOffFromMalformed) {
   EXPECT_EQ(RecordBatchView::Parse(old).status().code(), absl::StatusCode::kUnimplemented);
 }
 
-TEST(RecordBatchTest, ChecksWhatProducersMayNotSend) {
+TEST(RecordBatchTest, RejectsInvalidProducerBatches) {
   BatchOptions options;
   RecordBatchBuilder gap(options);
   gap.Append(1, "a", "b");
@@ -227,7 +227,7 @@ TEST(RecordReaderTest, MalformedRecordsFail) {
     return reader->status();
   };
   std::string fewer = bytes;
-  fewer[60] = 2;  // one record is then too many
+  fewer[60] = 2;  // The batch now holds more records than its header states.
   EXPECT_FALSE(status_of(fewer).ok());
   std::string more = bytes;
   more[60] = 4;
@@ -258,7 +258,7 @@ TEST(ControlRecordTest, TransactionMarker) {
   EXPECT_EQ(*ParseEndTransactionValue(*records[0].value), 12);
 }
 
-TEST(ControlRecordTest, KeysOfStrangers) {
+TEST(ControlRecordTest, RejectsUnknownOrMalformedKeys) {
   EXPECT_EQ(ParseControlRecordKey(std::string_view("\0\0\0\7", 4)).status().code(),
             absl::StatusCode::kUnimplemented);
   EXPECT_EQ(ParseControlRecordKey("\0").status().code(), absl::StatusCode::kInvalidArgument);

@@ -1,5 +1,6 @@
-// Records: the value of a `records` field, that is stored batches, as a sequence of parts. A part is a
-// borrowed view, owned bytes, or a slice of a file, which goes out by sendfile unless it is small.
+// Records is the value of a `records` field: encoded record batches, held as a sequence of parts. Each part
+// is a borrowed view, an owned string or a file slice. Large file slices are sent with sendfile. The bytes of
+// a borrowed view must outlive the object.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +23,7 @@ class Records {
   explicit Records(std::string&& owned) { Append(std::move(owned)); }
   explicit Records(env::FileSlice slice) { Append(std::move(slice)); }
 
-  // Empty parts are left out.
+  // Appends a part, unless it is empty.
   void Append(std::string_view borrowed);
   void Append(std::string&& owned);
   void Append(env::FileSlice slice);
@@ -31,12 +32,12 @@ class Records {
   uint64_t size() const;
   bool empty() const { return parts_.empty(); }
 
-  // The bytes if they are in memory and in one piece, as they are in every decoded message; otherwise nothing
-  // (an empty view for what isn't empty).
+  // Returns the bytes if they consist of a single in-memory part, as in every decoded message. Otherwise
+  // returns an empty view, even though the object may not be empty.
   std::string_view contiguous() const;
 
-  // Part by part: equal bytes cut differently are not equal, slices of files are equal if they are the same
-  // slice.
+  // Compares part by part, so the same bytes in differently split parts are not equal. File slices are equal
+  // if they refer to the same range of the same File object.
   friend bool operator==(const Records& a, const Records& b);
 
  private:

@@ -1,10 +1,11 @@
-// Text: bytes of a message, a string or opaque, that are either borrowed or owned. 16 bytes.
+// Text is the value of a string or bytes field in a message. It either borrows or owns its bytes, and takes
+// 16 bytes itself.
 //
-// Decoded messages borrow from the buffer that they were read from (nothing is copied), messages that we
-// build may own what they carry. A Text made from a std::string_view, a literal or an lvalue std::string
-// borrows: those must outlive it. A Text made from an rvalue std::string owns. Copying a borrower borrows
-// again; copying an owner copies the bytes. Whoever keeps a decoded Text longer than its buffer takes
-// Text::Copy(text) or std::string(text).
+// A decoded message borrows from the buffer that it was read from, so decoding copies nothing. A Text that is
+// created from a std::string_view, a literal or an lvalue std::string also borrows, and the source must
+// outlive it. A Text that is created from an rvalue std::string owns its bytes. A copy of a borrowing Text
+// borrows too, and a copy of an owning Text owns a copy of the bytes. To keep a decoded Text longer than its
+// buffer, use Text::Copy(text) or std::string(text).
 #pragma once
 
 #include <compare>
@@ -23,7 +24,7 @@ namespace dohle::kafka {
 class Text {
  public:
   Text() = default;
-  // The implicit conversions are the purpose of the type: message fields are assigned like strings.
+  // The conversions are deliberately implicit, so that message fields can be assigned like strings.
   Text(std::string_view view) : data_(view.data()), size_(CheckedSize(view.size())) {}  // NOLINT: borrows
   Text(const char* literal) : Text(std::string_view(literal)) {}                        // NOLINT: borrows
   Text(const std::string& string) : Text(std::string_view(string)) {}                   // NOLINT: borrows
@@ -48,7 +49,7 @@ class Text {
   }
   ~Text() { Free(); }
 
-  // Owns a copy of `bytes`.
+  // Returns a Text that owns a copy of `bytes`.
   static Text Copy(std::string_view bytes) {
     Text text;
     text.Own(bytes);

@@ -16,7 +16,7 @@ TEST(TextTest, BorrowsFromViewsLiteralsAndLvalues) {
   EXPECT_EQ(Text(std::string_view(name)).data(), name.data());
 }
 
-TEST(TextTest, OwnsWhatWouldDie) {
+TEST(TextTest, OwnsBytesOfTemporaryString) {
   Text text = std::string("a temporary that is longer than a small string");
   EXPECT_TRUE(text.owned());
   EXPECT_EQ(text.view(), "a temporary that is longer than a small string");
@@ -37,7 +37,7 @@ TEST(TextTest, CopyOfABorrowerBorrows) {
   EXPECT_EQ(copy.data(), original.data());
 }
 
-TEST(TextTest, MoveLeavesNothingBehindThatFreesTwice) {
+TEST(TextTest, MoveDoesNotCauseDoubleFree) {
   Text a = Text::Copy("first");
   Text b = std::move(a);
   EXPECT_TRUE(a.empty());  // NOLINT: what a moved-from Text is, is the question

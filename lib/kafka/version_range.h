@@ -1,4 +1,4 @@
-// The versions of a message that both ends may speak: min to max, both included.
+// An inclusive range of message versions. The default range is empty.
 #pragma once
 
 #include <cstdint>

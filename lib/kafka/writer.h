@@ -1,5 +1,6 @@
-// Writer and SizeCounter: the two sinks of the generated encoders. They take the same calls; the first writes
-// the bytes, the second only counts them, so that a size and its message can't disagree.
+// Writer and SizeCounter are the two sinks of the generated encoders. They have the same methods. Writer
+// writes the bytes and SizeCounter only counts them, so a message's computed size always matches its
+// encoding.
 //
 // Lengths are compact (KIP-482) if `flexible`. A value that is too long for its length field is never
 // truncated. It fails the sink instead, and Writer::Finish() then returns an error and no bytes. Encoders
@@ -32,19 +33,20 @@ namespace dohle::kafka {
 // The longest string that the protocol can carry, in the compact form as well.
 inline constexpr size_t kMaxStringBytes = std::numeric_limits<int16_t>::max();
 
-// Bytes that go out between bytes[position - 1] and bytes[position] without having been copied.
+// Data that is sent between bytes[position - 1] and bytes[position] of an EncodedMessage without being
+// copied.
 struct Splice {
   size_t position = 0;
-  std::variant<std::string_view, env::FileSlice> what;  // a view must outlive the message
+  std::variant<std::string_view, env::FileSlice> what;  // The bytes of a view must outlive the message.
 };
 
 struct EncodedMessage {
   std::string bytes;
-  std::vector<Splice> splices;  // by position, ascending; equal positions in order
+  std::vector<Splice> splices;  // Sorted by position. Splices at the same position are sent in order.
   // If the message could not be encoded, this string literal states why, and the other fields are empty.
   const char* error = nullptr;
 
-  uint64_t size() const;  // with the splices
+  uint64_t size() const;  // Returns the total size, including the splices.
 };
 
 // Returns the whole message in memory, with its file slices read. Returns kInvalidArgument if the message
@@ -63,8 +65,8 @@ std::string BytesOrDie(absl::StatusOr<std::string> encoded);
 // end within a UTF-8 character.
 std::string_view ShortenErrorMessage(std::string_view message);
 
-// What both sinks derive from primitives. Derived supplies Raw(data, size), Number(T), Uvarint(uint64) and
-// Part(part).
+// The base class of both sinks, which implements all protocol types with four primitives. `Derived` must
+// supply Raw(data, size), Number(T), Uvarint(uint64_t) and Part(part).
 template <typename Derived>
 class Sink {
  public:
@@ -138,10 +140,11 @@ class Sink {
 
   void ArrayLength(size_t size, bool flexible) { Length(static_cast<int64_t>(size), flexible); }
   void NullArray(bool flexible, bool nullable) { Length(nullable ? -1 : 0, flexible); }
-  // In front of a nullable struct.
+  // Writes the marker byte that precedes a nullable struct.
   void Present(bool present) { Int8(present ? 1 : -1); }
 
-  // One tagged field, whose value `write(sink)` puts into either sink.
+  // Writes one tagged field. `write(sink)` must write its value, and is called twice, first with a
+  // SizeCounter.
   template <typename Write>
   void Tagged(uint32_t tag, Write&& write);
 
@@ -190,16 +193,16 @@ class SizeCounter : public Sink<SizeCounter> {
 
 class Writer : public Sink<Writer> {
  public:
-  // Borrowed records of at least this size are spliced in place of copied.
+  // Borrowed records of at least this size are spliced instead of copied.
   static constexpr size_t kMinSpliceSize = 4096;
 
   Writer() = default;
-  // Makes room for `expected` bytes at once (EncodedSize without what will be spliced). It grows beyond that
-  // if need be.
+  // Reserves `expected` bytes, which should be EncodedSize() minus the bytes that will be spliced. The buffer
+  // grows if more are needed.
   explicit Writer(size_t expected) { Grow(expected); }
 
   using Sink::Raw;
-  size_t size() const { return used_; }  // of the buffer, without splices
+  size_t size() const { return used_; }  // The splices are not included.
 
   // Returns the message and leaves the Writer empty. The result has only an error if a value did not fit, or
   // if the whole message is too long for the 32-bit length of a frame.
@@ -231,7 +234,7 @@ class Writer : public Sink<Writer> {
   void Grow(size_t size);
   void LongUvarint(uint64_t value);
 
-  std::string buffer_;  // of which the first used_ bytes are written
+  std::string buffer_;  // Only the first used_ bytes have been written.
   size_t used_ = 0;
   std::vector<Splice> splices_;
 };

@@ -1,11 +1,12 @@
-// The process's environment, for composition roots.
+// Reads the environment of the process. It is meant for the startup code of a program.
 #pragma once
 
 #include <string>
 
 namespace dohle::env {
 
-// "" if it isn't set. While no other thread changes the environment.
+// Returns the value of the variable, or an empty string if it is not set. No other thread may modify the
+// environment during the call.
 std::string EnvironmentVariable(const char* name);
 
 }  // namespace dohle::env

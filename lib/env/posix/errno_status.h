@@ -1,4 +1,4 @@
-// errno as a Status, in the kinds that lib/env/file_system.h and transport.h promise.
+// Converts errno values to the status codes that lib/env/file_system.h and lib/env/transport.h specify.
 #pragma once
 
 #include <string_view>
@@ -7,7 +7,8 @@
 
 namespace dohle::env {
 
-// "cannot <what> <subject>: <text of the error>[; what to do]"
+// Returns a status for the errno value `error` with the message "cannot <what> <subject>: <error text>". For
+// common errors, the message also suggests a remedy.
 Status ErrnoStatus(int error, std::string_view what, std::string_view subject);
 
 }  // namespace dohle::env

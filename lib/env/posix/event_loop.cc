@@ -14,10 +14,10 @@
 namespace dohle::env {
 namespace {
 
-// So many rounds of posted work may go before the descriptors and timers are looked at again.
+// The maximum number of rounds of posted work between two checks of the descriptors and timers.
 constexpr int kRoundsPerPoll = 8;
 constexpr absl::Duration kMaxTimeBetweenPolls = absl::Microseconds(200);
-constexpr size_t kItemsKept = 1024;  // capacity that a queue keeps after a burst
+constexpr size_t kItemsKept = 1024;  // The largest capacity that a queue retains after a burst.
 
 int MsUntil(MonotonicTime now, MonotonicTime when) {
   const int64_t ns = when.nanoseconds() - now.nanoseconds();
@@ -35,7 +35,7 @@ EventLoop::EventLoop(const Clock& clock, int index)
       wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   DOHLE_CHECK(epoll_.valid() && wake_.valid());
   epoll_event event{};
-  // Edge-triggered: every write is an edge, so the counter never needs to be read.
+  // In edge-triggered mode every write produces an event, so the eventfd's counter never needs to be read.
   event.events = EPOLLIN | EPOLLET;
   event.data.ptr = nullptr;
   DOHLE_CHECK(::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, wake_.get(), &event) == 0);
@@ -89,7 +89,7 @@ bool EventLoop::Watch(int fd, Handler* handler) {
 void EventLoop::Unwatch(int fd, Handler* handler) {
   DOHLE_CHECK(Current() == this || !thread_.joinable());
   ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
-  // Events of this batch that are still to be told must not reach who has gone.
+  // The handler may be destroyed next, so remove its undelivered events from the current batch.
   for (int i = event_next_; i < event_count_; ++i) {
     if (events_[static_cast<size_t>(i)].data.ptr == handler)
       events_[static_cast<size_t>(i)].data.ptr = nullptr;
@@ -160,7 +160,7 @@ void EventLoop::Loop() {
   }
 }
 
-// One round: what the items add comes in the next.
+// Runs one round of posted work. Work that these items post runs in the next round.
 void EventLoop::RunItems() {
   running_.swap(local_);
   for (Item& item : running_) {

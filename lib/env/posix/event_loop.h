@@ -1,6 +1,6 @@
-// The posix executor: epoll, one thread. Descriptors are registered once, edge-triggered, for both
-// directions, so waiting for one costs no system call; a loop that sleeps is woken through an eventfd, once
-// for a batch.
+// EventLoop implements Executor with epoll on one thread. Each descriptor is registered once, edge-triggered,
+// for both directions, so waiting for it costs no further system call. Other threads wake a sleeping loop
+// through an eventfd, with one write for a whole batch of posted work.
 #pragma once
 
 #include <sys/epoll.h>
@@ -22,7 +22,7 @@ namespace dohle::env {
 
 class EventLoop : public Executor {
  public:
-  // Told of the events of one descriptor, on the loop's thread.
+  // Receives the events of one descriptor on the loop's thread.
   class Handler {
    public:
     virtual void OnEvents(uint32_t epoll_events) = 0;
@@ -41,25 +41,28 @@ class EventLoop : public Executor {
   const Clock& clock() const override { return clock_; }
   absl::Duration BusyTime() const override;
 
-  // Reports events of `fd` to `handler` until Unwatch. False with errno set if the kernel refuses. The loop's
-  // thread only, or any while the loop does not run.
+  // Reports the events of `fd` to `handler` until Unwatch() is called. Returns false and sets errno on
+  // failure. While the loop is running, both methods must be called on its thread.
   bool Watch(int fd, Handler* handler);
   void Unwatch(int fd, Handler* handler);
 
-  // Once; spawns the thread. Stop ends it after the work at hand and joins; not from the loop's own thread.
-  // After Stop everything that comes is dropped.
+  // Starts the loop's thread. It may be called only once.
   void Start();
+  // Ends the loop after the current iteration and joins its thread. Work that is posted later never runs.
+  // Must not be called on the loop's own thread.
   void Stop();
-  // After Stop of every loop: drops what was left waiting, frames included.
+  // Discards all pending work and timers, and destroys the suspended coroutines. Call it only after all loops
+  // have been stopped.
   void DropEverything();
   bool dead() const { return dead_.load(std::memory_order_relaxed); }
 
-  // Connections that live here, for dealing out new ones. Any thread.
+  // The number of connections on this loop, which is used to balance new connections. Any thread may access
+  // it.
   std::atomic<int> connections{0};
 
  private:
   struct Item {
-    std::coroutine_handle<> coroutine;  // if null: work
+    std::coroutine_handle<> coroutine;  // If this is null, the item runs `work`.
     absl::AnyInvocable<void()> work;
   };
   void Push(Item item);
@@ -74,9 +77,9 @@ class EventLoop : public Executor {
   UniqueFd epoll_;
   UniqueFd wake_;
   std::thread thread_;
-  std::atomic<int> cpu_clock_{-1};  // of the thread, once it runs; a clockid_t
+  std::atomic<int> cpu_clock_{-1};  // The clockid_t of the thread's CPU clock, once the thread runs.
 
-  // The loop's thread's own.
+  // Only the loop's thread accesses these fields.
   std::vector<Item> local_;
   std::vector<Item> running_;
   TimerQueue timers_;
@@ -84,7 +87,7 @@ class EventLoop : public Executor {
   int event_count_ = 0;
   int event_next_ = 0;
 
-  std::mutex mutex_;  // guards the three below
+  std::mutex mutex_;  // Guards the three fields below.
   std::vector<Item> remote_;
   bool sleeping_ = false;
   bool stopping_ = false;

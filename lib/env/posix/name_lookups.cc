@@ -17,7 +17,7 @@ Task<NameLookups::Addresses> NameLookups::Find(Endpoint endpoint, absl::Duration
   if (first) {
     threads_.Submit([under_way = under_way_, resolve = resolve_, name, endpoint] {
       const Addresses addresses = resolve(endpoint);
-      // Told with the lock, so that Forget waits for that.
+      // Notify the waiters under the lock, so that Forget() cannot return during the notification.
       const std::lock_guard<std::mutex> lock(under_way->mutex);
       const auto waiters = under_way->by_endpoint.extract(name);
       if (waiters.empty()) return;

@@ -1,8 +1,8 @@
-// Names to addresses, off the event loops.
+// NameLookups resolves host names without blocking the event loops.
 //
-// Where the name server is silent the system's resolver blocks for ten seconds and more, and who asked has
-// given up and asks again long before. So there is one lookup at a time for each endpoint: whoever asks
-// meanwhile waits for its answer.
+// If the name server does not respond, the system resolver blocks for ten seconds or more. Callers time out
+// and retry much sooner, which would occupy more and more threads. The class therefore runs only one lookup
+// at a time for each endpoint, and concurrent callers share its result.
 #pragma once
 
 #include <map>
@@ -24,13 +24,14 @@ class NameLookups {
  public:
   using Addresses = StatusOr<std::vector<SocketAddress>>;
 
-  // `resolve` may block: it is called on `threads`, which do nothing else that anybody waits for.
+  // `resolve` may block for a long time. It runs on `threads`, so that pool should not be used for other
+  // work. `threads` must outlive this object.
   NameLookups(BlockingPool& threads, Resolver resolve) : threads_(threads), resolve_(std::move(resolve)) {}
 
-  // What `resolve` says; kDeadlineExceeded after `timeout`. From any executor.
+  // Returns the result of `resolve`, or kDeadlineExceeded after `timeout`. May be called on any executor.
   Task<Addresses> Find(Endpoint endpoint, absl::Duration timeout);
-  // Nobody is told any more, not even what is being looked up: an executor may go before the resolver
-  // answers. Any thread.
+  // Detaches all waiting callers, so that lookups in progress no longer resume them. Call this before the
+  // executors are destroyed, because a lookup may outlive them. This method is thread-safe.
   void Forget();
 
  private:

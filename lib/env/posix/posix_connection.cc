@@ -17,7 +17,7 @@ namespace dohle::env {
 namespace {
 
 constexpr size_t kPartsPerCall = 64;
-constexpr uint64_t kSendAtMost = uint64_t{1} << 30;  // sendfile(2) takes up to 0x7ffff000
+constexpr uint64_t kSendAtMost = uint64_t{1} << 30;  // sendfile(2) transfers at most 0x7ffff000 bytes.
 constexpr size_t kCopyBytes = size_t{64} << 10;
 
 constexpr IoResult kWouldBlock{IoResult::Kind::kWouldBlock, 0};
@@ -33,7 +33,7 @@ PosixConnection::PosixConnection(EventLoop& loop, UniqueFd fd, Endpoint peer)
 }
 
 PosixConnection::~PosixConnection() {
-  // Who waits here would wait for ever.
+  // A coroutine that still waits on this connection would never be resumed.
   DOHLE_CHECK((!reader_ && !writer_) || loop_.dead());
   if (fd_.valid()) loop_.Unwatch(fd_.get(), this);
   loop_.connections.fetch_sub(1, std::memory_order_relaxed);
@@ -45,8 +45,8 @@ IoResult PosixConnection::TryRead(char* buffer, size_t n) {
   for (;;) {
     const ssize_t got = ::recv(fd_.get(), buffer, n, 0);
     if (got > 0) {
-      // A short read has emptied the socket: what comes later is a new edge, the end of the stream included
-      // unless it was told already.
+      // A short read has drained the socket, so further data causes a new event. The end of the stream does
+      // not cause one if it has already been reported.
       may_read_ = hung_up_ || static_cast<size_t>(got) == n;
       return Done(got);
     }
@@ -88,7 +88,7 @@ IoResult PosixConnection::TrySend(const FileSlice& slice, uint64_t done) {
   for (;;) {
     const ssize_t put = ::sendfile(fd_.get(), file->fd(), &offset, n);
     if (put > 0) return Done(put);
-    if (put == 0) return kFailed;  // past the end of the file
+    if (put == 0) return kFailed;  // The offset is past the end of the file.
     if (errno == EINTR) continue;
     if (errno != EAGAIN) return kFailed;
     may_write_ = false;
@@ -133,7 +133,7 @@ void PosixConnection::OnEvents(uint32_t epoll_events) {
   hung_up_ |= broken || (epoll_events & EPOLLRDHUP) != 0;
   may_read_ |= hung_up_ || (epoll_events & EPOLLIN) != 0;
   may_write_ |= broken || (epoll_events & EPOLLOUT) != 0;
-  // The reader is resumed here and may end this connection: nothing is touched after it.
+  // The reader is resumed inline and may destroy this connection, so that must be the last statement.
   if (may_write_ && writer_) loop_.Resume(std::exchange(writer_, nullptr));
   if (may_read_ && reader_) std::exchange(reader_, nullptr).resume();
 }

@@ -1,4 +1,4 @@
-// env::Connection on a non-blocking TCP socket.
+// PosixConnection implements env::Connection on a non-blocking TCP socket.
 #pragma once
 
 #include <string>
@@ -11,7 +11,7 @@ namespace dohle::env {
 
 class PosixConnection final : public Connection, private EventLoop::Handler {
  public:
-  // Takes its place among `loop.connections`, which the caller has counted up.
+  // The caller must have incremented `loop.connections`. The destructor decrements it.
   PosixConnection(EventLoop& loop, UniqueFd fd, Endpoint peer);
   ~PosixConnection() override;
 
@@ -26,7 +26,7 @@ class PosixConnection final : public Connection, private EventLoop::Handler {
   const Endpoint& peer() const override { return peer_; }
   Executor& executor() override { return loop_; }
 
-  // What became of a connect that was under way: 0, or its errno.
+  // Returns the result of a non-blocking connect: 0 on success, or an errno value.
   int TakeError();
 
  private:
@@ -36,10 +36,12 @@ class PosixConnection final : public Connection, private EventLoop::Handler {
   EventLoop& loop_;
   UniqueFd fd_;
   const Endpoint peer_;
-  // Whether an attempt may succeed. Events are edges: once an attempt found nothing, the next edge tells.
+  // Whether a read or write may succeed. Events are edge-triggered, so a flag stays set until an operation
+  // has drained or filled the socket, and the next event sets it again.
   bool may_read_ = false;
   bool may_write_ = false;
-  bool hung_up_ = false;  // there is an end to be read; no edge will tell of it again
+  // True if the peer has closed the stream. epoll reports that only once.
+  bool hung_up_ = false;
   std::coroutine_handle<> reader_;
   std::coroutine_handle<> writer_;
 };

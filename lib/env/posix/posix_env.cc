@@ -27,7 +27,7 @@
 namespace dohle::env {
 namespace {
 
-// So many names may be without an answer before a further one waits.
+// The number of name lookups that can be blocked before a further lookup has to wait.
 constexpr int kResolverThreads = 8;
 
 int64_t NanosecondsOf(clockid_t id) {
@@ -93,7 +93,7 @@ struct PosixEnv::Parts {
   PosixRandom random;
   PosixFileSystem file_system;
   ThreadPool pool;
-  // Not the pool's: a silent name server would keep every fsync waiting.
+  // Lookups have their own pool, because an unresponsive name server must not delay fsync calls.
   ThreadPool resolver_threads{kResolverThreads};
   PosixTransport transport;
   std::vector<std::unique_ptr<EventLoop>> loops;
@@ -125,7 +125,8 @@ void PosixEnv::Stop() {
   parts_->pool.Stop();
   parts_->transport.ForgetLookups();
   parts_->resolver_threads.Abandon();
-  // Frames of one loop may wait in lanes of another: only when nothing runs any more are they destroyed.
+  // Coroutines of different loops may wait in the same lane, so destroy them only after all loops have
+  // stopped.
   for (auto& loop : parts_->loops) loop->DropEverything();
 }
 
@@ -145,7 +146,7 @@ void PosixEnv::EndAtNextSignal() {
   const timespec no_time{};
   while (::sigtimedwait(&set, nullptr, &no_time) > 0) {
   }
-  // Who is started in the background by a shell has inherited that SIGINT is ignored.
+  // A process that a shell starts in the background inherits an ignored SIGINT.
   for (const int signal : {SIGINT, SIGTERM}) ::signal(signal, SIG_DFL);
   ::pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
 }

@@ -1,10 +1,11 @@
-// The real environment: what main() gives to the parts.
+// PosixEnv owns the real implementations of the Env interfaces. main() creates it and passes it to the
+// components.
 //
 //   PosixEnv posix(PosixEnv::Options{});
 //   Server server(posix.env());
 //   posix.Start();
 //   posix.WaitForTermination();
-//   ... stop the server's parts ...
+//   ... stop the server ...
 //   posix.Stop();
 #pragma once
 
@@ -19,35 +20,38 @@ namespace dohle::env {
 class PosixEnv {
  public:
   struct Options {
-    int event_loops = 0;  // 0: one a core
-    int io_threads = 8;   // at most; started when needed
-    // Takes over the process: SIGINT and SIGTERM are blocked and come out of WaitForTermination, and the
-    // limit of open files is raised as far as allowed. SIGPIPE is ignored in any case.
+    int event_loops = 0;  // 0 means one event loop per core.
+    int io_threads = 8;   // The maximum number of I/O threads. They are started on demand.
+    // If true, the constructor changes process-wide settings. It blocks SIGINT and SIGTERM, so that
+    // WaitForTermination() receives them, and raises the open file limit to its maximum. SIGPIPE is always
+    // ignored.
     bool own_process = true;
-    // Of names that are connected to. May block, and then outlives the environment: Stop doesn't wait for it.
+    // Resolves host names. Stop() does not wait for a blocked call, so the function may outlive the
+    // environment.
     Resolver resolve = Resolve;
   };
 
-  // Before any other thread is started, if it is to own the process.
+  // With `own_process`, the object must be created before any other thread is started.
   explicit PosixEnv(Options options);
-  // Stops, if that was not done.
+  // Calls Stop().
   ~PosixEnv();
 
-  // Before Start work can be posted, tasks spawned, listeners made: all of it begins with Start.
+  // Returns the environment. Callers may post work, spawn tasks and create listeners before Start(), but none
+  // of these run until Start() is called.
   Env& env();
   void Start();
-  // Ends every event loop after the work at hand, then the I/O threads; destroys the coroutines that still
-  // wait, and what they own. From then on the executors drop what they are given. Not from a thread of the
-  // environment's own. What the parts own outside coroutines (listeners, connections) may be destroyed before
-  // or after, as long as this object lives.
+  // Stops the event loops after their current iteration, and then stops the I/O threads. Suspended coroutines
+  // are destroyed together with the objects that they own, and work that is posted later is discarded. Must
+  // not be called on one of the environment's threads. Listeners and connections that no coroutine owns may
+  // be destroyed before or after this call, but before the PosixEnv is.
   void Stop();
 
-  // Waits for SIGINT or SIGTERM and returns it. Needs own_process.
+  // Blocks until SIGINT or SIGTERM arrives, and returns the signal number. Requires `own_process`.
   int WaitForTermination();
-  // Makes WaitForTermination return SIGTERM. Any thread.
+  // Makes WaitForTermination() return SIGTERM. This method is thread-safe.
   void RequestTermination();
-  // From here on the next SIGINT or SIGTERM ends the process at once; one that has come already doesn't. From
-  // a thread that lives as long as that is to hold.
+  // Makes the next SIGINT or SIGTERM terminate the process immediately. Signals that are already pending are
+  // discarded. The setting lasts only as long as the calling thread lives.
   static void EndAtNextSignal();
 
  private:
@@ -55,16 +59,15 @@ class PosixEnv {
   std::unique_ptr<Parts> parts_;
 };
 
-// What this machine calls itself; "localhost" if it won't say.
+// Returns the host name of this machine, or "localhost" if it is unavailable.
 std::string LocalHostName();
-// `path` as it is from the root, by the directory that this process runs in.
+// Returns `path` as a normalized absolute path, resolved against the current working directory.
 std::string AbsolutePath(const std::string& path);
-// Whether somebody looks at what is printed.
 bool StandardOutputIsTerminal();
-// Whether somebody can be asked.
 bool StandardInputIsTerminal();
-// This process becomes another program, looked up in $PATH, with our environment and terminal. Returns only
-// if that fails. `argv` has at least the program; for main(), before an environment is started.
+// Replaces this process with another program, which is looked up in $PATH and inherits the environment
+// variables and the terminal. Returns only on failure. `argv` must not be empty. Call it from main() before a
+// PosixEnv is started.
 Status BecomeProgram(const std::vector<std::string>& argv);
 
 }  // namespace dohle::env

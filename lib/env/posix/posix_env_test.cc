@@ -74,7 +74,7 @@ Task<void> SleepThen(absl::Duration delay, std::promise<void>* done) {
   done->set_value();
 }
 
-TEST(PosixEnv, SleepGoesOn) {
+TEST(PosixEnv, SleepResumesCaller) {
   PosixEnv posix(Small(1));
   posix.Start();
   std::promise<void> done;
@@ -89,7 +89,7 @@ Task<void> RunOnPool(BlockingPool* pool, std::promise<bool>* elsewhere) {
   elsewhere->set_value(there != here && std::this_thread::get_id() == here);
 }
 
-TEST(PosixEnv, BlockingWorkRunsElsewhereAndComesBack) {
+TEST(PosixEnv, BlockingWorkRunsOnPoolAndResumesOnExecutor) {
   PosixEnv posix(Small(1));
   posix.Start();
   for (int i = 0; i < 20; ++i) {
@@ -104,7 +104,7 @@ Task<void> Dial(Env* env, Endpoint endpoint, std::promise<Status>* ended) {
   ended->set_value(connection.status());
 }
 
-TEST(PosixEnv, ASilentNameServerKeepsNobodyFromTheDisk) {
+TEST(PosixEnv, UnresponsiveNameServerDoesNotBlockIoThreads) {
   std::promise<void> answer;
   std::atomic<int> lookups = 0;
   PosixEnv::Options options = Small(1);
@@ -130,12 +130,12 @@ TEST(PosixEnv, ASilentNameServerKeepsNobodyFromTheDisk) {
   EXPECT_EQ(lookups, 8) << "one at a time for each name";
 }
 
-TEST(PosixEnv, ASilentNameServerDoesNotHoldUpTheEnd) {
+TEST(PosixEnv, UnresponsiveNameServerDoesNotDelayShutdown) {
   std::promise<void> asked;
   std::promise<void> answer;
   std::promise<void> gone;
   PosixEnv::Options options = Small(1);
-  // `gone` is set when the last copy goes: the one of the thread that looks the name up.
+  // `gone` is set when the last copy of the resolver is destroyed, which belongs to the lookup thread.
   options.resolve = [&asked, answered = answer.get_future().share(),
                      last = std::shared_ptr<void>(nullptr, [&gone](void*) { gone.set_value(); })](
                         const Endpoint& endpoint) {
@@ -168,7 +168,7 @@ TEST(PosixEnv, PoolUsesSeveralThreads) {
   both.get_future().wait();
 }
 
-TEST(PosixEnv, StopDestroysWhatStillWaits) {
+TEST(PosixEnv, StopDestroysSuspendedCoroutines) {
   auto owned = std::make_shared<int>(1);
   {
     PosixEnv posix(Small());
@@ -218,8 +218,8 @@ TEST(PosixEnv, ClockAgreesWithTheSystem) {
   EXPECT_LE(before, posix.env().clock.Now());
 }
 
-// In a process of its own: it changes the signal mask.
-TEST(PosixEnvDeathTest, TerminationIsWaitedFor) {
+// The test runs in a child process, because it changes the signal mask.
+TEST(PosixEnvDeathTest, WaitForTerminationReturnsSigterm) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(
       {

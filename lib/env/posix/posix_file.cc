@@ -42,20 +42,21 @@ StatusOr<size_t> PosixFile::ReadAtIfCached(uint64_t position, char* buffer, size
   for (;;) {
     const ssize_t got = ::preadv2(fd_.get(), &part, 1, static_cast<off_t>(position), RWF_NOWAIT);
     if (got > 0 || n == 0) return static_cast<size_t>(got);
-    // Linux before 5.11 says "nothing" of a page that its readahead has marked, not EAGAIN. Whether the file
-    // ends here a read that may block tells.
+    // Before Linux 5.11, a page that is marked for readahead returns 0 bytes instead of EAGAIN. Only a
+    // blocking read can distinguish that from the end of the file.
     if (got == 0) errno = EAGAIN;
     if (errno == EINTR) continue;
     if (errno != EAGAIN && errno != EOPNOTSUPP && errno != ENOSYS) return ErrnoStatus(errno, "read", path_);
-    // tmpfs of older kernels doesn't know the flag, but never waits for a device either. Where others don't
-    // know it, every read takes the way over the I/O threads: slower, never stalling.
+    // On older kernels tmpfs does not support RWF_NOWAIT, but it never waits for a device either. On other
+    // file systems without the flag, every read goes through the I/O threads, which is slower but never
+    // stalls.
     if (errno != EAGAIN && LivesInMemory(fd_.get())) return ReadAt(position, buffer, n);
     return MakeStatus(StatusCode::kUnavailable, "{} at {} is not cached", path_, position);
   }
 }
 
 Status PosixFile::WriteAt(uint64_t position, std::span<const std::string_view> parts) {
-  size_t skip = 0;  // bytes of the first part that are written already
+  size_t skip = 0;  // The number of bytes of the first part that are already written.
   while (!parts.empty()) {
     if (skip == parts.front().size()) {
       parts = parts.subspan(1);

@@ -1,4 +1,4 @@
-// env::File on a descriptor. Other parts of env/posix send from it with sendfile.
+// PosixFile implements env::File on a file descriptor. PosixConnection uses the descriptor for sendfile.
 #pragma once
 
 #include <string>

@@ -42,8 +42,8 @@ constexpr mode_t kFileMode = 0644;
 
 using FileIdentity = std::pair<dev_t, ino_t>;
 
-// The files that this process has locked. POSIX locks don't exclude their own process, and closing any
-// descriptor of a locked file gives the lock up: so a locked file is never opened a second time for locking.
+// The files that this process has locked. A POSIX lock does not exclude its own process, and closing any
+// descriptor of the file releases the lock. Lock() must therefore never open a locked file a second time.
 struct LockTable {
   std::mutex mutex;
   std::set<FileIdentity> held;
@@ -83,7 +83,8 @@ class PosixWholeFileSystem : public WholeFileSystem {
   }
 
  private:
-  const UniqueFd fd_;  // open all the time: what fails in between is reported through it
+  // The descriptor stays open, because syncfs reports only the errors that occurred after it was opened.
+  const UniqueFd fd_;
   const std::string path_;
 };
 
@@ -191,7 +192,7 @@ StatusOr<std::unique_ptr<FileLock>> PosixFileSystem::Lock(const std::string& pat
   if (const auto identity = IdentityOf(path); identity && table.held.contains(*identity)) return held();
   UniqueFd fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode));
   if (!fd.valid()) return ErrnoStatus(errno, "open", path);
-  struct flock range{};  // from 0 to the end, however far
+  struct flock range{};  // A start and length of zero cover the whole file.
   range.l_type = F_WRLCK;
   range.l_whence = SEEK_SET;
   if (::fcntl(fd.get(), F_SETLK, &range) != 0) {

@@ -1,11 +1,11 @@
-// env::FileSystem on system calls.
+// PosixFileSystem implements env::FileSystem with system calls.
 #pragma once
 
 #include "lib/env/file_system.h"
 
 namespace dohle::env {
 
-// Has no state of its own: several may live side by side, and they share the table of locks.
+// The class is stateless. All instances share one process-wide table of locked files.
 class PosixFileSystem : public FileSystem {
  public:
   StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
@@ -18,10 +18,10 @@ class PosixFileSystem : public FileSystem {
   Status RemoveRecursively(const std::string& path) override;
   Status MakeReadOnly(const std::string& path) override;
   Status SyncDirectory(const std::string& path) override;
-  // On Linux 5.8 and newer: before, syncfs keeps failures to itself.
+  // Requires Linux 5.8 or newer, because syncfs does not report write errors on older kernels.
   StatusOr<std::unique_ptr<WholeFileSystem>> OpenWhole(const std::string& path) override;
-  // A POSIX record lock over the whole file, which is what Java's FileChannel.tryLock takes: Apache Kafka and
-  // Dohle keep each other out of a log directory.
+  // Takes a POSIX record lock on the whole file, like Java's FileChannel.tryLock(). Apache Kafka and Dohle
+  // therefore cannot use the same log directory at the same time.
   StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
   StatusOr<SpaceInfo> Space(const std::string& path) override;
 };

@@ -143,7 +143,7 @@ TEST_F(PosixFileSystemTest, LockKeepsThisProcessOut) {
   EXPECT_TRUE(other.Lock(Path(".lock")).ok());
 }
 
-// What another program sees of the lock, as Java's FileChannel.tryLock asks for it.
+// Returns whether a child process can take the kind of lock that Java's FileChannel.tryLock() uses.
 bool AnotherProcessCanLock(const std::string& path) {
   const pid_t child = ::fork();
   if (child == 0) {
@@ -162,7 +162,7 @@ TEST_F(PosixFileSystemTest, LockKeepsOtherProcessesOut) {
   auto lock = fs_.Lock(Path(".lock"));
   ASSERT_TRUE(lock.ok());
   EXPECT_FALSE(AnotherProcessCanLock(Path(".lock")));
-  // A refused attempt must not give the lock up, as closing a descriptor of the file would.
+  // A failed attempt must not release the lock, which closing any descriptor of the file would do.
   EXPECT_FALSE(fs_.Lock(Path(".lock")).ok());
   EXPECT_FALSE(AnotherProcessCanLock(Path(".lock")));
   lock->reset();

@@ -16,14 +16,14 @@ namespace dohle::env {
 namespace {
 
 constexpr int kAcceptsPerTurn = 64;
-// The owner of the listener can only limit the connections that it has seen. Accepting pauses while this many
-// are on their way to it, so that a busy event loop does not let a flood use up the file descriptors.
+// The listener's owner can only limit connections that it has received. Accepting pauses while this many are
+// waiting to be delivered, so that a flood cannot exhaust the file descriptors while an event loop is busy.
 constexpr int kMaxUndelivered = 32;
 const absl::Duration kBacklogPause = absl::Milliseconds(1);
 const absl::Duration kPause = absl::Milliseconds(100);
 const absl::Duration kBetweenWarnings = absl::Seconds(30);
 
-// A dealt-out connection's place among those of its loop, until the connection takes it over.
+// Counts an accepted socket in its loop's `connections` until the PosixConnection takes over that count.
 class Place {
  public:
   explicit Place(EventLoop* loop) : loop_(loop) {
@@ -63,7 +63,7 @@ class PosixListener::Acceptor final : public std::enable_shared_from_this<Accept
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       if (std::exchange(stopped_, true)) return;
-      // Frees the port at once; the descriptor stays until its loop has let go of it.
+      // Release the port immediately. The descriptor stays open until its loop has unregistered it.
       ::shutdown(fd_.get(), SHUT_RDWR);
     }
     home().Post([self = shared_from_this()] { self->LetGo(); });
@@ -104,7 +104,7 @@ class PosixListener::Acceptor final : public std::enable_shared_from_this<Accept
     home().Post([self = shared_from_this()] { self->AcceptSome(); });
   }
 
-  // False: nothing more for now.
+  // Handles an error of accept4, and returns whether the caller should continue accepting.
   bool GoOnAfter(int error) {
     if (error == EAGAIN) return false;
     if (error != EMFILE && error != ENFILE && error != ENOBUFS && error != ENOMEM) return true;
@@ -142,7 +142,8 @@ class PosixListener::Acceptor final : public std::enable_shared_from_this<Accept
     });
   }
 
-  // Ties go round, so that a burst of connections that are counted later spreads too.
+  // Returns the loop with the fewest connections. Ties are broken round-robin to spread bursts of
+  // connections.
   EventLoop* LeastLoaded() {
     const size_t first = next_++ % loops_.size();
     EventLoop* best = loops_[first];
@@ -163,10 +164,11 @@ class PosixListener::Acceptor final : public std::enable_shared_from_this<Accept
   const AcceptHandler handler_;
   std::atomic<int> undelivered_{0};
 
-  std::mutex mutex_;  // held over accept4, so that nothing is accepted once Stop has returned
+  // The mutex is held during accept4, so that no connection is accepted after Stop() has returned.
+  std::mutex mutex_;
   bool stopped_ = false;
 
-  // The home loop's own.
+  // Only the accepting loop accesses these fields.
   bool watched_ = false;
   bool paused_ = false;
   size_t next_ = 0;

@@ -1,4 +1,4 @@
-// env::Listener on a TCP socket.
+// PosixListener implements env::Listener on a TCP socket.
 #pragma once
 
 #include <memory>
@@ -12,7 +12,7 @@ namespace dohle::env {
 
 class PosixListener : public Listener {
  public:
-  // `loops`: not empty; the first one accepts.
+  // `loops` must not be empty. The first loop accepts the connections and distributes them over all loops.
   PosixListener(UniqueFd fd, Endpoint local, std::vector<EventLoop*> loops, AcceptHandler handler);
   ~PosixListener() override;
 
@@ -22,7 +22,7 @@ class PosixListener : public Listener {
  private:
   class Acceptor;
   const Endpoint local_;
-  const std::shared_ptr<Acceptor> acceptor_;  // shared with what is posted to the loops
+  const std::shared_ptr<Acceptor> acceptor_;  // Functions posted to the loops share ownership.
 };
 
 }  // namespace dohle::env

@@ -37,20 +37,20 @@ class PosixProcess final : public Process, private EventLoop::Handler {
  public:
   PosixProcess(EventLoop& loop, pid_t pid, UniqueFd descriptor)
       : loop_(loop), pid_(pid), descriptor_(std::move(descriptor)) {
-    // Without a pidfd its end couldn't be seen; the constructor's caller has checked.
+    // The pidfd is the only way to detect the exit. The caller has checked that it is valid.
     DOHLE_CHECK(loop_.Watch(descriptor_.get(), this));
   }
   ~PosixProcess() override {
     loop_.Unwatch(descriptor_.get(), this);
     if (ended_) return;
     ::kill(pid_, SIGKILL);
-    // It ends at once, but for a moment; otherwise a zombie stays as long as we live.
+    // Reap the child so that it does not remain a zombie. After SIGKILL, this normally blocks only briefly.
     ::waitpid(pid_, nullptr, 0);
   }
 
   int64_t pid() const override { return pid_; }
   void Signal(ProcessSignal signal) override {
-    // Until it was waited for the pid is nobody else's.
+    // The pid cannot be reused until the child has been reaped.
     if (!ended_) ::kill(pid_, signal == ProcessSignal::kKill ? SIGKILL : SIGTERM);
   }
   Task<ExitStatus> Wait() override {
@@ -74,14 +74,15 @@ class PosixProcess final : public Process, private EventLoop::Handler {
   const std::shared_ptr<OneShot<ExitStatus>> done_ = std::make_shared<OneShot<ExitStatus>>();
 };
 
-// What the child needs, made before the fork: between fork and exec nothing may allocate.
+// The data that the child needs. It is prepared before the fork, because the child must not allocate before
+// exec.
 struct Plan {
   std::vector<char*> argv;
   std::vector<char*> environment;
   const char* directory = nullptr;
   int input = -1;
   int output = -1;
-  int failure = -1;  // tells errno; closed by a successful exec
+  int failure = -1;  // A pipe through which the child reports errno. A successful exec closes it.
   pid_t parent = 0;
 };
 
@@ -92,7 +93,8 @@ struct Plan {
     ::_exit(127);
   };
   ::setpgid(0, 0);
-  // Of the thread that forked: the executor's. If the parent is gone already nobody will send it.
+  // The signal is sent when the forking thread, which is the executor's, exits. It is never sent if the
+  // parent has already exited, hence the check of the parent's pid.
   if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) fail();
   if (::getppid() != plan.parent) ::_exit(127);
   for (int signal = 1; signal < NSIG; ++signal) ::signal(signal, SIG_DFL);
@@ -115,7 +117,7 @@ Status CodeOfExec(int error, const std::string& program) {
   return ErrnoStatus(error, "run", program);
 }
 
-// 0, or the errno of what the child couldn't do.
+// Returns the errno value that the child reported, or 0 if its exec succeeded.
 int ErrorOfChild(int descriptor) {
   int error = 0;
   for (;;) {
@@ -145,7 +147,7 @@ std::vector<std::string> OurEnvironmentWith(const std::vector<std::pair<std::str
   return variables;
 }
 
-// Starts it with its output into `output`; 0, or the errno of why not.
+// Starts the program with its standard output redirected to `output`. Returns 0 or an errno value.
 int SpawnProgram(const ProgramQuestion& question, int output, pid_t* pid) {
   std::vector<std::string> argv = question.argv;
   std::vector<std::string> environment = OurEnvironmentWith(question.environment);
@@ -155,7 +157,7 @@ int SpawnProgram(const ProgramQuestion& question, int output, pid_t* pid) {
   ::posix_spawnattr_init(&attributes);
   if (!question.may_ask) ::posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   ::posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-  // What PosixEnv has changed for us: Ctrl-C is to end it, and so is a reader that goes.
+  // Undo PosixEnv's signal settings, so that Ctrl-C or a closed pipe terminates the program.
   sigset_t blocked;
   sigemptyset(&blocked);
   ::posix_spawnattr_setsigmask(&attributes, &blocked);
@@ -171,7 +173,7 @@ int SpawnProgram(const ProgramQuestion& question, int output, pid_t* pid) {
   return error;
 }
 
-// Until its end, or a little more than kMaxAnswerBytes.
+// Reads until the end of the stream, or until more than kMaxAnswerBytes have been read.
 std::string ReadAnswer(int descriptor) {
   std::string answer;
   char buffer[4096];
@@ -184,7 +186,7 @@ std::string ReadAnswer(int descriptor) {
   return answer;
 }
 
-// Who starts us may ignore SIGCHLD, which is inherited: then nobody is told how a child has ended.
+// This process may have inherited an ignored SIGCHLD, which would make the kernel discard exit statuses.
 void KeepEndsOfChildren() { ::signal(SIGCHLD, SIG_DFL); }
 
 }  // namespace
@@ -246,7 +248,7 @@ StatusOr<std::string> OutputOfProgram(const ProgramQuestion& question) {
   if (error != 0) return CodeOfExec(error, program);
   writes.Reset();
   std::string answer = ReadAnswer(reads.get());
-  reads.Reset();  // one that writes for ever ends by that
+  reads.Reset();  // Closing the pipe terminates a program that never stops writing.
   int status = 0;
   while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) continue;
   if (answer.size() > kMaxAnswerBytes)

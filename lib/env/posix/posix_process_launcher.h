@@ -1,5 +1,6 @@
-// env::ProcessLauncher over fork and exec. The end of a child comes through its pidfd (Linux 5.3), so that no
-// SIGCHLD is needed. Executors are those of PosixEnv.
+// PosixProcessLauncher implements env::ProcessLauncher with fork and exec. It detects the exit of a child
+// through a pidfd (Linux 5.3 or newer), so it needs no SIGCHLD handler. The executors must belong to a
+// PosixEnv.
 #pragma once
 
 #include <memory>
@@ -14,11 +15,11 @@ class PosixProcessLauncher : public ProcessLauncher {
   StatusOr<std::unique_ptr<Process>> Launch(Executor& executor, const ProcessSpec& spec) override;
 };
 
-// An AskProgram (process.h); for main(), before an environment is started. What it writes to its standard
-// error goes to ours.
+// Implements AskProgram (process.h). The program inherits standard error, and its output is limited to 1 MiB.
+// The function blocks, so call it from main() before a PosixEnv is started.
 StatusOr<std::string> OutputOfProgram(const ProgramQuestion& question);
 
-// The file that this process runs from; "" if the system won't say.
+// Returns the path of this process's executable, or an empty string if it is unavailable.
 std::string OwnProgramPath();
 
 }  // namespace dohle::env

@@ -34,7 +34,7 @@ class PosixProcessLauncherTest : public testing::Test {
   std::string Output() const { return (directory_ / "out").string(); }
   std::string Written() { return posix_.env().file_system.ReadWhole(Output()).value(); }
 
-  // Starts it, waits until it has written something if it is to be signalled, and waits for its end.
+  // Starts the program, sends `signal` if one is given, and waits for the program to exit.
   StatusOr<ExitStatus> Run(ProcessSpec spec, std::optional<ProcessSignal> signal = std::nullopt) {
     return RunAndWait(*posix_.env().executors[0], RunTask(this, std::move(spec), signal));
   }
@@ -72,7 +72,7 @@ TEST_F(PosixProcessLauncherTest, Signals) {
   EXPECT_EQ(ToString(*killed), "signal 9");
 }
 
-TEST_F(PosixProcessLauncherTest, KnowsTheEndEvenIfSigchldIsIgnored) {
+TEST_F(PosixProcessLauncherTest, ReportsExitStatusEvenIfSigchldIsIgnored) {
   ::signal(SIGCHLD, SIG_IGN);
   EXPECT_EQ(Run(Shell("exit 3"))->code, 3);
   ::signal(SIGCHLD, SIG_IGN);
@@ -81,7 +81,7 @@ TEST_F(PosixProcessLauncherTest, KnowsTheEndEvenIfSigchldIsIgnored) {
   EXPECT_EQ(Message(OutputOfProgram(question).status()), "sh has failed: exit code 3");
 }
 
-TEST_F(PosixProcessLauncherTest, TellsWhyAProgramDoesNotStart) {
+TEST_F(PosixProcessLauncherTest, ReportsWhyProgramCannotStart) {
   ProcessSpec spec;
   spec.argv = {(directory_ / "nothing").string()};
   EXPECT_EQ(Run(spec).status().code(), StatusCode::kNotFound);
@@ -92,11 +92,11 @@ TEST_F(PosixProcessLauncherTest, TellsWhyAProgramDoesNotStart) {
   EXPECT_EQ(Run({}).status().code(), StatusCode::kInvalidArgument);
 }
 
-TEST_F(PosixProcessLauncherTest, KnowsItsOwnProgram) {
+TEST_F(PosixProcessLauncherTest, ReturnsOwnExecutablePath) {
   EXPECT_TRUE(OwnProgramPath().ends_with("env_posix_test")) << OwnProgramPath();
 }
 
-TEST(OutputOfProgramTest, IsWhatItPrints) {
+TEST(OutputOfProgramTest, ReturnsStandardOutput) {
   ProgramQuestion question;
   question.argv = {"sh", "-c", "echo \"$A-$HOME-${PATH:+path}\"; cat; echo no >&2"};
   question.environment = {{"A", "one"}, {"HOME", "/h"}};
@@ -105,7 +105,7 @@ TEST(OutputOfProgramTest, IsWhatItPrints) {
   EXPECT_EQ(*output, "one-/h-path\n") << "an empty input, our environment, and what it was given";
 }
 
-TEST(OutputOfProgramTest, TellsWhyThereIsNone) {
+TEST(OutputOfProgramTest, ReportsFailures) {
   const auto why = [](std::vector<std::string> argv) {
     ProgramQuestion question;
     question.argv = std::move(argv);
@@ -124,7 +124,7 @@ Task<int64_t> LaunchAndDrop(PosixProcessLauncher* launcher, ProcessSpec spec) {
   co_return (*process)->pid();
 }
 
-TEST_F(PosixProcessLauncherTest, AProcessEndsWithItsObject) {
+TEST_F(PosixProcessLauncherTest, DestructorKillsProcess) {
   const int64_t pid =
       RunAndWait(*posix_.env().executors[0], LaunchAndDrop(&launcher_, Shell("exec sleep 1000")));
   EXPECT_EQ(::kill(static_cast<pid_t>(pid), 0), -1);

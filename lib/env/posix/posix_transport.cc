@@ -74,12 +74,12 @@ Task<StatusOr<std::unique_ptr<Connection>>> PosixTransport::Connect(Executor& ex
   if (!addresses.ok()) co_return addresses.status();
   Status last = MakeStatus(StatusCode::kUnavailable, "{} has no address", endpoint.host);
   for (size_t i = 0; i < addresses->size(); ++i) {
-    // One that doesn't answer leaves their share of the time to those behind it.
+    // Split the remaining time, so that an unresponsive address leaves time for the addresses after it.
     const MonotonicTime now = loop->clock().Now();
     const MonotonicTime until = now + (deadline - now) / static_cast<int64_t>(addresses->size() - i);
     auto connection = co_await ConnectTo(*loop, (*addresses)[i], endpoint, until);
     if (connection.ok()) co_return connection;
-    // Where one address is silent it isn't known that nobody is there, whatever the others say.
+    // A timeout takes precedence over a refusal, because the server may be alive at the unresponsive address.
     if (last.code() != StatusCode::kDeadlineExceeded) last = connection.status();
   }
   co_return last;

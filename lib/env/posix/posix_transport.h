@@ -1,4 +1,4 @@
-// env::Transport on TCP. The executors must be EventLoops.
+// PosixTransport implements env::Transport on TCP. All executors that are passed to it must be EventLoops.
 #pragma once
 
 #include <utility>
@@ -12,19 +12,20 @@ namespace dohle::env {
 
 class PosixTransport : public Transport {
  public:
-  // `resolve` may block. Connect calls it on `resolver_threads`, which may be busy with it for long.
+  // `resolve` may block for a long time. Connect() runs it on `resolver_threads`, which must outlive this
+  // object.
   explicit PosixTransport(BlockingPool& resolver_threads, Resolver resolve = Resolve)
       : resolve_(std::move(resolve)), lookups_(resolver_threads, resolve_) {}
 
-  // Accepts on the first executor; each connection goes to the executor that has the fewest. Out of file
-  // descriptors, it says so in the log and pauses. A handler that is already running, or whose connection is
-  // on its way to another executor, is not waited for by Listener::Stop.
+  // Accepts on the first executor, and assigns each connection to the executor with the fewest connections.
+  // If file descriptors run out, the listener logs a warning and pauses. Listener::Stop() does not wait for a
+  // handler that is already running, or for a connection that is being passed to another executor.
   StatusOr<std::unique_ptr<Listener>> Listen(const Endpoint& endpoint, std::span<Executor* const> executors,
                                              AcceptHandler handler) override;
   Task<StatusOr<std::unique_ptr<Connection>>> Connect(Executor& executor, Endpoint endpoint,
                                                       absl::Duration timeout) override;
-  // Once the executors have stopped: lookups that are under way, and may be for long, don't touch them any
-  // more.
+  // Prevents name lookups that are still in progress from accessing the executors. Call it after the
+  // executors have stopped.
   void ForgetLookups() { lookups_.Forget(); }
 
  private:

@@ -51,7 +51,7 @@ Task<Status> RoundTrip(Transport* transport, Executor* executor, Endpoint endpoi
   co_return OkStatus();
 }
 
-// The connection, if there is one, ends where it lives.
+// Returns only the status, so that the connection is destroyed on its own executor.
 Task<Status> TryToConnect(Transport* transport, Executor* executor, Endpoint endpoint,
                           absl::Duration timeout) {
   co_return (co_await transport->Connect(*executor, endpoint, timeout)).status();
@@ -105,7 +105,7 @@ TEST_F(PosixTransportTest, ListensOnEveryAddressOfBothFamilies) {
   }
 }
 
-// What the resolver says of a name, whatever the endpoint's.
+// Returns a resolver that resolves every name to `addresses`.
 Resolver Knows(std::vector<Endpoint> addresses) {
   return [addresses = std::move(addresses)](const Endpoint&) {
     std::vector<SocketAddress> all;
@@ -123,12 +123,13 @@ TEST_F(PosixTransportTest, ListensOnTheIpv4AddressOfANameThatHasBoth) {
 }
 
 TEST_F(PosixTransportTest, EchoesMoreThanTheSocketBuffers) {
-  // The echo stops reading while it can't write, so the message must fit the buffers of one direction.
+  // The server stops reading while it cannot write, so the message must fit into the buffers of one
+  // direction.
   const auto listener = MustListen("127.0.0.1", EchoHandler());
   EXPECT_TRUE(EchoThrough(listener->local(), 200'000).ok());
 }
 
-// Sends slices of a file until they are through.
+// Sends the whole slice, and reports whether that succeeded.
 Task<void> SendAll(std::unique_ptr<Connection> connection, FileSlice slice, std::promise<bool>* ok) {
   uint64_t done = 0;
   while (done < slice.length) {
@@ -158,7 +159,7 @@ Task<StatusOr<std::string>> Receive(Transport* transport, Executor* executor, En
   }
 }
 
-// A File that is not a descriptor.
+// A File without a file descriptor, which cannot be sent with sendfile.
 class StringFile : public File {
  public:
   explicit StringFile(std::string content) : content_(std::move(content)) {}
@@ -213,7 +214,7 @@ TEST_F(PosixTransportTest, SendingPastTheEndOfAFileFails) {
   EXPECT_EQ(*got, "short");
 }
 
-TEST_F(PosixTransportTest, DealsConnectionsEvenly) {
+TEST_F(PosixTransportTest, DistributesConnectionsEvenly) {
   std::mutex mutex;
   std::map<Executor*, int> count;
   std::vector<std::unique_ptr<Connection>> kept;
@@ -253,7 +254,7 @@ TEST_F(PosixTransportTest, StoppedListenerRefusesAndFreesThePort) {
   EXPECT_TRUE(posix_.env().transport.Listen(endpoint, posix_.env().executors, EchoHandler()).ok());
 }
 
-// A listening socket whose backlog is full: it answers nobody.
+// A listening socket whose backlog is full, so that connection attempts get no response.
 class Deaf {
  public:
   Deaf()
@@ -277,7 +278,7 @@ class Deaf {
   uint16_t port_ = 0;
 };
 
-TEST_F(PosixTransportTest, ConnectFailsAsItSays) {
+TEST_F(PosixTransportTest, ConnectReturnsDocumentedErrors) {
   auto listener = MustListen("127.0.0.1", EchoHandler());
   const Endpoint endpoint = listener->local();
   listener.reset();
@@ -292,7 +293,7 @@ TEST_F(PosixTransportTest, ConnectFailsAsItSays) {
   EXPECT_EQ(ConnectStatus(deaf.endpoint(), absl::Milliseconds(50)).code(), StatusCode::kDeadlineExceeded);
 }
 
-TEST_F(PosixTransportTest, ASilentAddressLeavesTimeToTheOthersOfItsName) {
+TEST_F(PosixTransportTest, UnresponsiveAddressLeavesTimeForOtherAddresses) {
   const Deaf deaf;
   auto listener = MustListen("127.0.0.1", EchoHandler());
   // Each address gets 100 ms. The live address is repeated so that a stalled thread cannot use up all the
@@ -325,7 +326,7 @@ TEST_F(PosixTransportTest, CloseWakesTheReader) {
       Run(0, CloseWhileReading(&posix_.env().transport, posix_.env().executors[0], listener->local())));
 }
 
-TEST_F(PosixTransportTest, OutOfDescriptorsAcceptingPausesAndGoesOn) {
+TEST_F(PosixTransportTest, AcceptPausesAndResumesWhenDescriptorsRunOut) {
 #if defined(DOHLE_UNDEFINED_SANITIZER)
   GTEST_SKIP() << "the undefined behaviour sanitizer needs file descriptors of its own";
 #endif
@@ -343,14 +344,15 @@ TEST_F(PosixTransportTest, OutOfDescriptorsAcceptingPausesAndGoesOn) {
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
   ASSERT_EQ(::connect(client.get(), reinterpret_cast<sockaddr*>(&address), sizeof(address)), 0);
   ASSERT_EQ(::send(client.get(), "x", 1, MSG_NOSIGNAL), 1);
-  // The pause is over only after the accepting loop has met the limit and run a later timer.
+  // Wait for a later timer on the accepting loop, which ensures that the loop has hit the limit.
   std::promise<void> later;
   posix_.env().executors[0]->Post(
       [&] { posix_.env().executors[0]->RunAfter(absl::Milliseconds(150), [&] { later.set_value(); }); });
   later.get_future().wait();
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &before), 0);
   char byte = 0;
-  EXPECT_EQ(::recv(client.get(), &byte, 1, 0), 1);  // accepted at last, and echoed
+  // The connection is finally accepted, and the byte is echoed.
+  EXPECT_EQ(::recv(client.get(), &byte, 1, 0), 1);
   const std::string log = testing::internal::GetCapturedStdout();
   const size_t warning = log.find("ulimit");
   EXPECT_NE(warning, std::string::npos) << log;

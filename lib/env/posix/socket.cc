@@ -115,15 +115,15 @@ void SetKeepAlive(int fd) { SetOption(fd, SOL_SOCKET, SO_KEEPALIVE, 1); }
 StatusOr<UniqueFd> OpenListener(const Endpoint& endpoint, const Resolver& resolve) {
   if (endpoint.host.empty() || endpoint.host == "0.0.0.0" || endpoint.host == "::") {
     auto both = BindAndListen(AnyAddress(AF_INET6, endpoint.port), true, endpoint);
-    // A port that is in use stays so; only a kernel without IPv6 is worth the second try.
+    // If the port is in use, IPv4 would fail too. The fallback is meant for kernels without IPv6.
     if (both.ok() || both.status().code() == StatusCode::kFailedPrecondition) return both;
     return BindAndListen(AnyAddress(AF_INET, endpoint.port), false, endpoint);
   }
   std::vector<SocketAddress> addresses = ParseNumeric(endpoint);
   if (addresses.empty()) {
     DOHLE_ASSIGN_OR_RETURN(addresses, resolve(endpoint));
-    // As Java does: clients that know "localhost" as 127.0.0.1 only must find who listens there, though the
-    // resolver names ::1 first.
+    // Prefer IPv4, as Java does. The resolver may return ::1 first for "localhost", but some clients only try
+    // 127.0.0.1.
     std::stable_partition(addresses.begin(), addresses.end(),
                           [](const SocketAddress& address) { return address.family() == AF_INET; });
   }

@@ -1,4 +1,4 @@
-// Socket addresses and descriptors, as connection, listener and transport need them.
+// Socket helpers for the POSIX connection, listener and transport.
 #pragma once
 
 #include <sys/socket.h>
@@ -23,23 +23,24 @@ struct SocketAddress {
   uint16_t port() const;
 };
 
-// The numeric form; an IPv4 address that came over an IPv6 socket is shown as IPv4.
+// Returns the numeric form of `address`. An IPv4-mapped IPv6 address is returned as an IPv4 address.
 Endpoint ToEndpoint(const SocketAddress& address);
 
-// Nothing to look up: "" stays empty, an address gives itself.
+// Parses a numeric address without a name lookup. Returns an empty list if the host is empty or is a name.
 std::vector<SocketAddress> ParseNumeric(const Endpoint& endpoint);
-// Asks the resolver of the system. Blocks. kUnavailable if the name is not known (now).
+// Resolves the host with the system resolver, which blocks. Returns kUnavailable if the name cannot be
+// resolved.
 StatusOr<std::vector<SocketAddress>> Resolve(const Endpoint& endpoint);
 using Resolver = std::function<StatusOr<std::vector<SocketAddress>>(const Endpoint&)>;
 
-// Non-blocking, close-on-exec. Not valid, with errno set, if the system refuses.
+// Opens a non-blocking, close-on-exec TCP socket. On failure, the result is invalid and errno is set.
 UniqueFd OpenStream(int family);
 void SetNoDelay(int fd);
-// Who vanishes without a word is found out by the system, after two hours.
+// Enables TCP keepalive, so that the kernel detects a vanished peer, by default after two hours.
 void SetKeepAlive(int fd);
 
-// Listens on `endpoint`; the host "" or "0.0.0.0" or "::" means every address of both families. Of a name
-// that `resolve` knows several addresses of it is the first that can be bound, IPv4 before IPv6.
+// Opens a listening socket on `endpoint`. The hosts "", "0.0.0.0" and "::" mean all IPv4 and IPv6 addresses.
+// If a name resolves to several addresses, the first one that can be bound is used, and IPv4 is tried first.
 StatusOr<UniqueFd> OpenListener(const Endpoint& endpoint, const Resolver& resolve = Resolve);
 uint16_t LocalPort(int fd);
 

@@ -29,7 +29,7 @@ void ThreadPool::Submit(absl::AnyInvocable<void()> work) {
   if (!StartThread()) {
     log::Warning("env", "cannot start an I/O thread; {} run: raise the limit of processes (ulimit -u)",
                  crew.threads);
-    DOHLE_CHECK(crew.threads > 0);  // nobody would ever do the work
+    DOHLE_CHECK(crew.threads > 0);  // Without any thread, the work would never run.
   }
 }
 
@@ -42,7 +42,7 @@ bool ThreadPool::StartThread() {
   const int error = pthread_create(&thread, &attributes, &ThreadPool::ThreadMain, crew.get());
   pthread_attr_destroy(&attributes);
   if (error != 0) return false;
-  static_cast<void>(crew.release());  // the thread's
+  static_cast<void>(crew.release());  // The new thread owns the pointer.
   ++crew_->threads;
   return true;
 }

@@ -1,5 +1,5 @@
-// env::BlockingPool on threads that are started when work waits for one, and end when there is none for a
-// while: an idle broker keeps none.
+// ThreadPool implements env::BlockingPool. It starts threads on demand and ends them after 30 idle seconds,
+// so an idle broker has no I/O threads. The class is thread-safe.
 #pragma once
 
 #include <pthread.h>
@@ -21,29 +21,29 @@ class ThreadPool : public BlockingPool {
   ~ThreadPool() override { Stop(); }
 
   void Submit(absl::AnyInvocable<void()> work) override;
-  // Drops what has not begun, waits for what has; not from a thread of the pool. Later submissions are
-  // dropped. Idempotent.
+  // Discards queued work and waits for running work to finish. Later submissions are discarded. Must not be
+  // called on one of the pool's threads. Safe to call more than once.
   void Stop();
-  // Likewise, but without waiting: what has begun goes on, even when the pool is gone, and may touch nothing
-  // by then that goes with it.
+  // Works like Stop(), but does not wait. Running work continues even after the pool is destroyed, so it must
+  // not access objects that are destroyed together with the pool.
   void Abandon();
 
  private:
-  // What the threads share with the pool, and keep.
+  // The state that the pool shares with its threads, which may outlive it.
   struct Crew {
     std::mutex mutex;
     std::condition_variable work_or_stop;
     std::condition_variable thread_ended;
     std::deque<absl::AnyInvocable<void()>> queue;
     int threads = 0;
-    std::vector<pthread_t> ended;  // to be joined
+    std::vector<pthread_t> ended;  // The threads that have exited and must be joined.
     int idle = 0;
     bool stopping = false;
-    bool abandoned = false;  // nobody joins
+    bool abandoned = false;  // If true, exiting threads detach themselves.
   };
   static void* ThreadMain(void* crew);
   static void Work(Crew& crew);
-  // With the lock.
+  // The caller of these two methods must hold the mutex.
   bool StartThread();
   void JoinEnded();
 

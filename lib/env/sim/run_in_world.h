@@ -1,5 +1,4 @@
-// Tasks of a simulated world, begun from outside of it: what run_and_wait.h is where threads are real. For
-// tests.
+// Runs a task in a simulation from test code. This is the simulation's counterpart of run_and_wait.h.
 //
 //   const std::optional<Status> stopped = env::RunInWorld(world, executor, log.Stop());
 #pragma once
@@ -15,11 +14,11 @@
 
 namespace dohle::env {
 
-// What a task has come to; nothing until it has ended.
+// The result of a task. The optional is empty until the task has finished.
 template <typename T>
 using Outcome = std::shared_ptr<std::optional<T>>;
 
-// Spawns `task`, which goes on as the world runs.
+// Spawns `task` and returns a slot for its result. The task makes progress while the simulation runs.
 template <typename T>
 Outcome<T> Begin(Executor& executor, Task<T> task) {
   auto outcome = std::make_shared<std::optional<T>>();
@@ -31,8 +30,8 @@ Outcome<T> Begin(Executor& executor, Task<T> task) {
   return outcome;
 }
 
-// Runs the world until `task` has ended. Nothing if that takes longer than `limit` of the world's time; it
-// may go on then.
+// Runs the simulation until `task` has finished, and returns its result. Returns nullopt if that takes longer
+// than `limit` of simulated time. The task is not cancelled in that case.
 template <typename T>
 std::optional<T> RunInWorld(SimWorld& world, Executor& executor, Task<T> task,
                             absl::Duration limit = absl::Minutes(10)) {
@@ -41,7 +40,7 @@ std::optional<T> RunInWorld(SimWorld& world, Executor& executor, Task<T> task,
   return std::move(*outcome);
 }
 
-// Whether it has ended.
+// This overload returns whether the task has finished.
 inline bool RunInWorld(SimWorld& world, Executor& executor, Task<void> task,
                        absl::Duration limit = absl::Minutes(10)) {
   const auto run = [](Task<void> inner) -> Task<bool> {

@@ -8,7 +8,7 @@
 namespace dohle::env {
 namespace {
 
-// Takes the next name off a path; empty at its end.
+// Removes the next component from `path` and returns it. Returns an empty string at the end of the path.
 std::string_view NextName(std::string_view& path) {
   for (;;) {
     path.remove_prefix(std::min(path.find_first_not_of('/'), path.size()));
@@ -38,7 +38,7 @@ Status NotFound(const std::string& path) {
   return MakeStatus(StatusCode::kNotFound, "{} does not exist", path);
 }
 
-// '*' stands for any run of characters.
+// Matches a pattern in which '*' stands for any sequence of characters.
 bool Matches(std::string_view pattern, std::string_view text) {
   if (pattern.empty()) return text.empty();
   if (pattern.front() != '*')
@@ -49,7 +49,8 @@ bool Matches(std::string_view pattern, std::string_view text) {
   return false;
 }
 
-// A read-only file system lets itself be read.
+// Returns whether `fault` applies to an operation. A read-only fault for all operations does not affect
+// reads.
 bool Hits(const DiskFault& fault, DiskOp op, const std::string& path, bool writes) {
   if (fault.op != DiskOp::kAny && fault.op != op) return false;
   if (fault.op == DiskOp::kAny && fault.kind == DiskFaultKind::kReadOnly && !writes) return false;
@@ -72,7 +73,8 @@ SimDisk::SimDisk(uint64_t seed) : random_(seed), used_(std::make_shared<uint64_t
   root_->AddUser();
 }
 
-SimDisk::~SimDisk() { SyncAll(); }  // which also undoes the cycles of changes that wait for each other
+// Syncing also breaks the reference cycles that renames between directories create.
+SimDisk::~SimDisk() { SyncAll(); }
 
 std::shared_ptr<SimInode> SimDisk::NewInode(bool is_directory, int64_t now_ms) {
   auto inode = std::make_shared<SimInode>(is_directory, used_);
@@ -123,7 +125,7 @@ Status SimDisk::Check(DiskOp op, const std::string& path, bool writes) {
   return OkStatus();
 }
 
-// Whether it is this operation's turn.
+// Counts a matching operation, and returns whether it should fail.
 bool SimDisk::Takes(DiskFault& fault) {
   if (fault.skip > 0) {
     --fault.skip;
@@ -167,7 +169,7 @@ StatusOr<std::shared_ptr<SimInode>> SimDisk::Find(const std::string& path) {
   const std::shared_ptr<SimInode>* inode = &root_;
   std::string_view left = path;
   for (std::string_view name = NextName(left); !name.empty(); name = NextName(left)) {
-    const SimInode::Entries& entries = (*inode)->entries();  // a file has none
+    const SimInode::Entries& entries = (*inode)->entries();  // A regular file has no entries.
     const auto it = entries.find(name);
     if (it == entries.end()) return NotFound(path);
     inode = &it->second;
@@ -270,7 +272,7 @@ Status SimDisk::Write(SimInode& file, uint64_t position, std::string_view data, 
     file.Write(position, data);
     return OkStatus();
   }
-  // As on a real disk, a part of the write fits, and stays.
+  // As on a real disk, part of the data may be written before the error.
   const uint64_t fits = size + free > position ? size + free - position : 0;
   if (fits > 0) file.Write(position, data.substr(0, random_.Below(fits + 1)));
   return MakeStatus(StatusCode::kResourceExhausted, "cannot write {}: the simulated disk of {} bytes is full",

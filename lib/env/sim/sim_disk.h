@@ -1,10 +1,13 @@
-// The disk of a simulated node: a tree of files in memory that knows what would survive a power cut. It
-// outlives the node's crashes. Tests break it here; the node sees it through SimFileSystem.
+// SimDisk is the disk of a simulated node: an in-memory directory tree that tracks which data would survive a
+// power failure. It persists across the node's crashes. Tests inject faults through this class, and the node
+// accesses it through SimFileSystem. The class is not thread-safe.
 //
-// What survives: the bytes of a file up to its last Sync; of each later write and truncation the seed decides
-// (kept, dropped, or for a write torn: a prefix of it). The entries of a directory (creations, renames,
-// removals) up to its last SyncDirectory; of the later ones a prefix, cut where the seed says. A rename
-// happens whole or not at all. Stricter than most real file systems, as POSIX allows.
+// A power failure has these effects, which are harsher than on most real file systems but allowed by POSIX:
+//   - A file keeps its content as of its last Sync(). The seed decides whether each later write or truncation
+//     is kept or dropped. A write may also be torn, so that only a prefix of it is kept.
+//   - A directory keeps its entries as of its last SyncDirectory(). Of the later creations, renames and
+//     removals, it keeps a prefix whose length the seed decides.
+//   - A rename is atomic.
 #pragma once
 
 #include <cstdint>
@@ -28,16 +31,17 @@ enum class DiskFaultKind {
   kNoSpace,
   kReadOnly,
   kTooManyFiles,
-  kMisdirected,  // a write succeeds and lands elsewhere: over the bytes of some file, on the platter too
+  kMisdirected,  // A write reports success, but durably overwrites part of a random file instead.
 };
 
-// Makes operations fail. `pattern` covers the whole path; '*' stands for any run of characters.
+// A rule that makes operations fail. `pattern` must match the whole path, and '*' matches any sequence of
+// characters.
 struct DiskFault {
   std::string pattern = "*";
   DiskOp op = DiskOp::kAny;
   DiskFaultKind kind = DiskFaultKind::kIoError;
-  int64_t skip = 0;           // so many matching operations succeed first
-  int64_t times = INT64_MAX;  // then so many fail
+  int64_t skip = 0;           // The number of matching operations that succeed before the first failure.
+  int64_t times = INT64_MAX;  // The number of matching operations that then fail.
 };
 
 class SimDisk {
@@ -45,27 +49,31 @@ class SimDisk {
   explicit SimDisk(uint64_t seed);
   ~SimDisk();
 
-  // --- for tests
+  // --- Methods for tests
   void set_capacity(uint64_t bytes) { capacity_ = bytes; }
   uint64_t used_bytes() const { return *used_; }
-  // The chance that a ReadAtIfCached finds its bytes cold.
+  // Sets the probability that ReadAtIfCached() misses the page cache.
   void set_cold_read_chance(double chance) { cold_read_chance_ = chance; }
+  // Installs a fault and returns an id for RemoveFault().
   int AddFault(DiskFault fault);
   void RemoveFault(int fault);
   void ClearFaults() { faults_.clear(); }
-  // Flips the bits of `mask` in a byte, on the platter too. False: there is no such byte.
+  // Flips the bits in `mask` of one byte of a file, both in the cache and on the medium. Returns false if the
+  // byte does not exist.
   bool Corrupt(const std::string& path, uint64_t position, uint8_t mask = 0xff);
-  // Forgets what was not synced, as a power cut does. Handles that are open keep the old file: use
-  // SimNode::Crash, which kills them.
+  // Simulates the data loss of a power failure. Open handles remain usable, so tests should normally call
+  // SimNode::Crash(), which also invalidates them.
   void LoseUnsynced();
-  // Everything written so far survives from here on.
+  // Makes all previous writes durable.
   void SyncAll();
-  // An empty disk in place of this one. Its node is down.
+  // Replaces the disk with an empty one and removes all faults. The node must be down.
   void Replace();
 
-  // --- for SimFileSystem. `op`'s failure, if a fault says so. `writes`: a read-only file system refuses it.
+  // --- Methods for SimFileSystem
+  // Returns the error that an installed fault causes for `op`, or OK. `writes` states whether the operation
+  // fails on a read-only file system.
   Status Check(DiskOp op, const std::string& path, bool writes);
-  // Whether a write to `path` is to go astray.
+  // Returns whether this write to `path` should be misdirected.
   bool Misdirects(const std::string& path);
   bool ReadIsCold();
   StatusOr<std::shared_ptr<SimInode>> Find(const std::string& path);
@@ -95,7 +103,7 @@ class SimDisk {
   Xoshiro random_;
   std::shared_ptr<uint64_t> used_;
   std::shared_ptr<SimInode> root_;
-  std::vector<std::weak_ptr<SimInode>> inodes_;  // in the order made
+  std::vector<std::weak_ptr<SimInode>> inodes_;  // In order of creation.
   static constexpr uint64_t kDefaultCapacity = uint64_t{1} << 40;
   uint64_t capacity_ = kDefaultCapacity;
   double cold_read_chance_ = 0;

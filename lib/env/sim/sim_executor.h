@@ -1,4 +1,4 @@
-// An executor of a simulated node; SimScheduler runs it.
+// SimExecutor is an executor of a simulated node. It has no thread, and SimScheduler runs its work.
 #pragma once
 
 #include <deque>
@@ -19,13 +19,14 @@ class SimExecutor : public Executor {
   void Cancel(TimerId timer) override;
   const Clock& clock() const override { return clock_; }
 
-  // When it has something to do: a time that is past for what was posted, Max() for nothing.
+  // Returns the time of the next piece of work. The time is in the past if work was posted, and Max() if
+  // there is no work.
   MonotonicTime due() const { return due_; }
-  // One of what is ready: the next posted or the next timer that is due.
+  // Runs either the next posted function or the next due timer. If both exist, `random` chooses.
   void RunOne(Xoshiro& random);
 
-  // The node has crashed: nothing runs here any more, and what comes is dropped. Kill, on every executor of
-  // the node, then DropChains.
+  // Stops the executor when its node crashes. It runs nothing more and discards new work. Call Kill() on all
+  // executors of the node before calling DropChains(), which destroys the suspended coroutines.
   void Kill();
   void DropChains();
   bool dead() const { return dead_; }

@@ -1,5 +1,5 @@
-// What one life of a simulated node sees of its disk. After the node's crash every call, on open files too,
-// fails with kFailedPrecondition and changes nothing.
+// SimFileSystem gives one incarnation of a simulated node access to its disk. After the node crashes, every
+// operation fails with kFailedPrecondition and has no effect, including operations on open files.
 #pragma once
 
 #include <set>
@@ -12,7 +12,7 @@ namespace dohle::env {
 
 class SimFileSystem : public FileSystem {
  public:
-  // What the file system and the files that it opened share.
+  // The state that the file system shares with the files that it has opened.
   struct Life {
     SimDisk& disk;
     const Clock& clock;

@@ -64,7 +64,7 @@ TEST_F(SimFileSystemTest, BehavesLikeAFileSystem) {
   EXPECT_FALSE(fs.Exists("/data"));
 }
 
-TEST_F(SimFileSystemTest, PowerCutLosesWhatWasNotSyncedAndNothingElse) {
+TEST_F(SimFileSystemTest, PowerFailureLosesOnlyUnsyncedData) {
   std::set<std::string> seen;
   for (uint64_t i = 0; i < 200; ++i) {
     SimWorld world(seed_ + i);
@@ -144,7 +144,7 @@ TEST_F(SimFileSystemTest, WriteWholeIsAllOrNothing) {
   }
 }
 
-TEST_F(SimFileSystemTest, FullDiskRefusesAndFreesAgain) {
+TEST_F(SimFileSystemTest, FullDiskRejectsWritesUntilSpaceIsFreed) {
   SimWorld world(seed_);
   SimNode& node = world.AddNode("a");
   node.disk().set_capacity(100);
@@ -162,7 +162,7 @@ TEST_F(SimFileSystemTest, FullDiskRefusesAndFreesAgain) {
   EXPECT_EQ(node.env().file_system.Space("/")->free_bytes, 100u);
 }
 
-TEST_F(SimFileSystemTest, UsedSpaceIsThatOfTheFilesThatAreThereAfterAnyCrash) {
+TEST_F(SimFileSystemTest, UsedSpaceMatchesFileSizesAfterCrash) {
   for (uint64_t i = 0; i < 50; ++i) {
     SimWorld world(seed_ + i);
     SimNode& node = world.AddNode("a");
@@ -193,7 +193,7 @@ TEST_F(SimFileSystemTest, UsedSpaceIsThatOfTheFilesThatAreThereAfterAnyCrash) {
   }
 }
 
-TEST_F(SimFileSystemTest, FaultsHitWhatTheyName) {
+TEST_F(SimFileSystemTest, FaultsAffectOnlyMatchingOperations) {
   SimWorld world(seed_);
   SimNode& node = world.AddNode("a");
   auto log = MustOpen(node, "/t-0.log");

@@ -28,7 +28,7 @@ void SimInode::Write(uint64_t position, std::string_view data) {
 }
 
 void SimInode::SetContentSize(uint64_t size) {
-  if (users_ > 0) *used_ += size - content_.size();  // unsigned: a smaller size takes away
+  if (users_ > 0) *used_ += size - content_.size();  // Unsigned wraparound subtracts if the file shrinks.
   content_.resize(size);
 }
 
@@ -106,7 +106,7 @@ void SimInode::ChooseSurvivors(Xoshiro& random) {
     SurviveUpTo(first_change_ + random.Below(changes_.size() + 1));
     return;
   }
-  // Often everything or nothing has reached the platter; the mixed cases are the nasty ones.
+  // Besides the common case that nothing reached the medium, cover the partial outcomes that expose bugs.
   enum class Mode { kNothing, kPrefix, kMixed };
   const auto mode = static_cast<Mode>(random.Below(3));
   size_t left = mode == Mode::kPrefix ? random.Below(file_changes_.size() + 1) : 0;

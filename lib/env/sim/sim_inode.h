@@ -1,4 +1,5 @@
-// A file or directory of SimDisk: as it is seen now, and as it would be found after a power cut.
+// SimInode is a file or directory of a SimDisk. It holds both the current state and the durable state that
+// would remain after a power failure.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,7 @@ namespace dohle::env {
 
 class SimInode {
  public:
-  // `used`: the bytes of all files of the disk, kept up by each.
+  // `used` is the disk's shared counter of used bytes, which every inode keeps up to date.
   SimInode(bool is_directory, std::shared_ptr<uint64_t> used)
       : is_directory_(is_directory), used_(std::move(used)) {}
   SimInode(const SimInode&) = delete;
@@ -24,7 +25,8 @@ class SimInode {
 
   bool is_directory() const { return is_directory_; }
   int64_t modified_ms = 0;
-  // A directory names it or a handle is open: as long as one is so its bytes count as used.
+  // Counts a reference from a directory entry or an open handle. The file's bytes count as used while it has
+  // at least one reference.
   void AddUser() {
     if (users_++ == 0) *used_ += content_.size();
   }
@@ -32,21 +34,22 @@ class SimInode {
     if (--users_ == 0) *used_ -= content_.size();
   }
 
-  // --- a file
+  // --- Methods for files
   const std::string& content() const { return content_; }
   void Write(uint64_t position, std::string_view data);
   void Truncate(uint64_t size);
   void Corrupt(uint64_t position, uint8_t mask);
-  // Within the content, and on the platter at once.
+  // Durably overwrites bytes that must lie within the current content.
   void Overwrite(uint64_t position, std::string_view data);
-  // Both kinds: what is seen now survives.
+  // Makes the current state durable. This method also applies to directories.
   void Sync();
 
-  // --- a directory
+  // --- Methods for directories
   using Entries = std::map<std::string, std::shared_ptr<SimInode>, std::less<>>;
   const Entries& entries() const { return entries_; }
-  // One change that survives whole or not at all: a null inode removes the name. `with`: it survives together
-  // with that directory's changes up to the given one (a rename from one directory to the other).
+  // An atomic change of directory entries. A null inode removes the name. For a rename between directories,
+  // `with` is the other directory. If this change survives, so do that directory's first `with_change`
+  // changes.
   struct Change {
     std::vector<std::pair<std::string, std::shared_ptr<SimInode>>> names;
     std::shared_ptr<SimInode> with;
@@ -55,14 +58,15 @@ class SimInode {
   void Apply(Change change);
   size_t changes() const { return first_change_ + changes_.size(); }
 
-  // The power is cut: draws what survives, and that is what is seen from now on.
+  // Simulate a power failure. ChooseSurvivors() randomly decides which unsynced changes become durable, and
+  // BecomeSurvivors() resets the current state to the durable state.
   void ChooseSurvivors(Xoshiro& random);
   void BecomeSurvivors();
 
  private:
   struct FileChange {
     bool truncate = false;
-    uint64_t position = 0;  // or the size
+    uint64_t position = 0;  // For a truncation, the new size.
     std::string data;
   };
   void SetContentSize(uint64_t size);
@@ -75,12 +79,12 @@ class SimInode {
 
   std::string content_;
   std::string synced_content_;
-  std::vector<FileChange> file_changes_;  // since the last sync
+  std::vector<FileChange> file_changes_;  // The changes since the last sync.
 
   Entries entries_;
   Entries synced_entries_;
-  std::deque<Change> changes_;  // since the last sync
-  size_t first_change_ = 0;     // the number of changes before them
+  std::deque<Change> changes_;  // The changes since the last sync.
+  size_t first_change_ = 0;     // The number of changes that precede `changes_`.
 };
 
 }  // namespace dohle::env

@@ -75,7 +75,7 @@ void SimLink::Arrival::operator()() const {
 
 void SimLink::SendWhole(int side, std::string data) { Send(side, {Kind::kData, std::move(data)}); }
 
-// Whichever message comes over, the first segment comes with it: so nothing overtakes within a stream.
+// Arrival events may be reordered, but each one delivers the oldest segment, so the stream stays in order.
 void SimLink::Arrive(int from) {
   Direction& direction = outgoing(from);
   if (direction.under_way.empty()) return;

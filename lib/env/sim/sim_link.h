@@ -1,6 +1,6 @@
-// A simulated TCP connection between two hosts: two directions of segments, with a window that pushes back.
-// Its ends come and go on their own: a segment that reaches a host whose end is gone is answered with a
-// reset, if the host is up.
+// SimLink is a simulated TCP connection between two hosts. Each direction carries segments in order, and a
+// window provides backpressure. The two ends close independently. If data reaches an end that has closed, and
+// its host is up, the host responds with a reset.
 #pragma once
 
 #include <array>
@@ -15,7 +15,7 @@
 
 namespace dohle::env {
 
-// What an end is told; SimConnection is one.
+// Receives a notification when the state of one end of a link changes. SimConnection implements it.
 class SimEnd {
  public:
   virtual void OnChange() = 0;
@@ -24,7 +24,7 @@ class SimEnd {
   ~SimEnd() = default;
 };
 
-// The side that connects is 0, the one that accepts is 1.
+// Side 0 is the end that connects, and side 1 is the end that accepts.
 class SimLink : public std::enable_shared_from_this<SimLink> {
  public:
   SimLink(SimNetwork& network, Endpoint client, Endpoint server);
@@ -32,19 +32,19 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   const Endpoint& endpoint(int side) const { return side == 0 ? client_ : server_; }
   bool Joins(const std::string& a, const std::string& b) const;
 
-  // The end is there from here on; Detach closes it: what was written still arrives, then the end of the
-  // stream.
+  // Registers the object that is notified about changes on `side`.
   void Attach(int side, SimEnd* end);
-  // For SimNetwork's tap; 0: not to be shown.
+  // Sets the connection number that SimNetwork's tap receives. With the number 0, the link is not tapped.
   void set_number(uint64_t number) { number_ = number; }
-  // All at once, whatever the window.
+  // Sends all of `data` as one segment, ignoring the window.
   void SendWhole(int side, std::string data);
+  // Closes one end. The peer receives the data that was already written, and then the end of the stream.
   void Detach(int side);
-  // The process died: its kernel resets the connection.
+  // Simulates the death of the process, whose kernel resets the connection.
   void Abort(int side);
-  // The power went: nothing tells the other side, but what was on its way arrives.
+  // Simulates a power failure. The peer is not notified, but data that is in flight still arrives.
   void Vanish(int side);
-  // Both ends fail at once.
+  // Makes both ends fail immediately.
   void Break();
 
   IoResult Read(int side, char* buffer, size_t n);
@@ -64,13 +64,14 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
     SimWay* way;
     std::deque<Segment> under_way = {};
     std::string arrived = {};
-    size_t unacknowledged = 0;  // bytes written and not known to be read
-    size_t read = 0;            // of these, those that nobody has told the writer of
-    bool ended = false;         // the end of the stream has arrived
+    size_t unacknowledged = 0;  // The bytes that were written and are not yet acknowledged.
+    size_t read = 0;            // The bytes that were read and are not yet acknowledged.
+    bool ended = false;         // Whether the end of the stream has arrived.
   };
-  // That a segment has come over; in two words, which an AnyInvocable holds without an allocation.
+  // The event that delivers a segment. It is two words large, so an AnyInvocable stores it without an
+  // allocation.
   struct Arrival {
-    std::shared_ptr<Direction> direction;  // which is a part of the link
+    std::shared_ptr<Direction> direction;  // This pointer shares ownership of the whole link.
     void operator()() const;
   };
   struct End {
@@ -84,7 +85,7 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   void Fail(int side);
   void Tell(int side);
   End& end(int side) { return ends_[static_cast<size_t>(side)]; }
-  // What `side` writes.
+  // Returns the direction in which `side` writes.
   Direction& outgoing(int side) { return directions_[static_cast<size_t>(side)]; }
   Direction& incoming(int side) { return directions_[static_cast<size_t>(1 - side)]; }
 

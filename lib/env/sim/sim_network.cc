@@ -72,7 +72,7 @@ void SimNetwork::Launch(absl::AnyInvocable<void()>&& message) {
 }
 
 size_t SimNetwork::Piece(size_t n) {
-  // Mostly whole, as on a quiet network, so that runs stay short.
+  // Most transfers are complete, as on an idle network, which keeps simulation runs short.
   if (!pieces_ || n <= 1 || random_.Below(4) != 0) return n;
   return 1 + random_.Below(n);
 }

@@ -1,6 +1,6 @@
-// The network of a simulation: hosts by name, and between two hosts messages that take time, get through late
-// where the way is cut, and stay in order. TCP is built on it (SimLink): a stream loses and reorders nothing;
-// it is slow, stands still or breaks.
+// SimNetwork is the network of a simulation. Hosts are identified by name. Messages between them have a
+// random delay, and are held back while the route is partitioned. SimLink builds TCP on top of this. A stream
+// never loses or reorders data, but it can be slow, stall or be reset. The class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -21,12 +21,12 @@ namespace dohle::env {
 
 class SimLink;
 
-// Where connection attempts to a port arrive. Null once its node is down or the listener stopped.
+// A listening port. `accept` is null once the listener has stopped.
 struct SimPort {
   std::function<void(std::shared_ptr<SimLink>)> accept;
 };
 
-// From one host to another: what comes over while it is cut waits.
+// The route from one host to another. Messages that arrive while it is cut are held until it is healed.
 struct SimWay {
   bool cut = false;
   std::vector<absl::AnyInvocable<void()>> held;
@@ -36,47 +36,49 @@ class SimNetwork {
  public:
   explicit SimNetwork(SimScheduler& scheduler) : scheduler_(scheduler), random_(scheduler.random().Next()) {}
 
-  // --- for tests. Hosts are named as their nodes.
+  // --- Methods for tests. A host has the name of its node.
   void SetDelay(absl::Duration at_least, absl::Duration at_most);
-  // The chance that a message is lost once and comes a retransmission (200 ms) later.
+  // Sets the probability that a message is lost once, which delays it by a 200 ms retransmission.
   void set_loss_chance(double chance) { loss_chance_ = chance; }
-  // Whether reads and writes come in pieces of sizes drawn from the seed (the default), or as large as
-  // possible.
+  // If true (the default), reads and writes sometimes transfer only a random part of the data. If false, they
+  // transfer as much as possible.
   void set_pieces(bool pieces) { pieces_ = pieces; }
-  // One way only; what is sent meanwhile waits and arrives after Heal.
+  // Partitions the network in one direction. Messages are held and arrive after Heal().
   void Cut(const std::string& from, const std::string& to);
   void Heal(const std::string& from, const std::string& to);
   void CutBothWays(const std::string& a, const std::string& b);
   void HealAll();
-  // Is shown all that is written by who connects, in order, with a number for the connection.
+  // A tap receives, in order, all bytes that the connecting side of each connection writes. `connection` is a
+  // unique number.
   using Tap = std::function<void(uint64_t connection, const Endpoint& from, const Endpoint& to,
                                  std::string_view bytes)>;
   void SetTap(Tap tap) { tap_ = std::move(tap); }
-  // `bytes` come to who listens there, on a connection of their own. Nobody reads the answers.
+  // Opens a new connection to `to` and sends `bytes` on it. The responses are never read.
   void SendStray(const std::string& from, const Endpoint& to, std::string bytes);
-  // Breaks every connection between the two: both ends fail.
+  // Resets all connections between the two hosts, so that both ends fail.
   void ResetConnections(const std::string& a, const std::string& b);
 
-  // --- for SimTransport and SimLink
-  // Runs `arrival` when the message has come over. Messages of one pair may overtake each other.
+  // --- Methods for SimTransport and SimLink
+  // Runs `arrival` when a message from `from` reaches `to`. Messages between the same hosts may be reordered.
   void Transmit(const std::string& from, const std::string& to, absl::AnyInvocable<void()> arrival);
-  // The same for a message that knows its way: run where that is cut it has itself held there.
+  // Runs `message` after a network delay. The message itself must check whether its route is cut, and add
+  // itself to the route's held messages in that case.
   void Launch(absl::AnyInvocable<void()>&& message);
-  // It lasts as long as the network.
+  // Returns the route between two hosts. The reference stays valid for the lifetime of the network.
   SimWay& FindWay(const std::string& from, const std::string& to) { return ways_[{from, to}]; }
-  // How much of `n` goes through at once: 1 to n.
+  // Returns how many of `n` bytes one read or write transfers, between 1 and `n`.
   size_t Piece(size_t n);
 
   void SetHostUp(const std::string& host, bool up);
   bool IsHost(const std::string& host) const { return hosts_.contains(host); }
   bool IsUp(const std::string& host) const;
-  // Null if nobody listens there.
+  // Returns the port that is bound to `endpoint`, or null.
   std::shared_ptr<SimPort> FindPort(const Endpoint& endpoint) const;
-  // False: the port is taken. Port 0 chooses one.
+  // Binds `port` to `endpoint`, and returns false if the port is in use. Port 0 is replaced with a free port.
   bool Bind(Endpoint& endpoint, std::shared_ptr<SimPort> port);
   void Unbind(const Endpoint& endpoint);
   uint16_t EphemeralPort(const std::string& host);
-  // The number of the connection.
+  // Registers a new connection and returns its number.
   uint64_t AddLink(const std::shared_ptr<SimLink>& link);
   const Tap& tap() const { return tap_; }
   SimScheduler& scheduler() { return scheduler_; }

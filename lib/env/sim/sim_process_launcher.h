@@ -1,5 +1,5 @@
-// Programs of a simulation: what "runs" is decided by the test, which sees every launch and ends the
-// processes. One thread.
+// SimProcessLauncher simulates child processes without running any program. The test observes every launch
+// and decides when each process exits. The class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -13,13 +13,14 @@
 
 namespace dohle::env {
 
-// What the test holds of one process.
+// The state of a simulated process, which the test can inspect and change.
 struct SimProcessState {
   int64_t pid = 0;
   ProcessSpec spec;
   bool running = true;
   std::vector<ProcessSignal> signals;
-  // What a SIGTERM does; null: it ends with code 0 at once. SIGKILL ends it always.
+  // The handler for SIGTERM. If it is null, the process exits immediately with code 0. SIGKILL always ends
+  // the process.
   std::function<void()> on_terminate;
   std::shared_ptr<OneShot<ExitStatus>> done = std::make_shared<OneShot<ExitStatus>>();
 
@@ -31,15 +32,15 @@ struct SimProcessState {
 
 class SimProcessLauncher : public ProcessLauncher {
  public:
-  // Called for each launch, before Launch returns.
+  // Called for each launch before Launch() returns. An error makes the launch fail.
   using OnLaunch = std::function<Status(const std::shared_ptr<SimProcessState>&)>;
   explicit SimProcessLauncher(OnLaunch on_launch = nullptr) : on_launch_(std::move(on_launch)) {}
 
   StatusOr<std::unique_ptr<Process>> Launch(Executor& executor, const ProcessSpec& spec) override;
 
-  // All that ever ran, in the order started.
+  // Returns all processes that were ever launched, in order.
   const std::vector<std::shared_ptr<SimProcessState>>& launched() const { return launched_; }
-  // The latest whose program ends with `name`; null if there is none.
+  // Returns the most recent process whose program path ends with `name`, or null if there is none.
   std::shared_ptr<SimProcessState> Latest(const std::string& name) const;
 
  private:

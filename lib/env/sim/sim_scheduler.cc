@@ -9,7 +9,7 @@
 namespace dohle::env {
 namespace {
 
-// So much work at one point of time is a loop that waits for nothing.
+// This many steps without time advancing indicate a busy loop.
 constexpr uint64_t kStepsWithoutTime = 20'000'000;
 constexpr uint64_t kFnvPrime = 0x100000001b3;
 

@@ -1,7 +1,7 @@
-// The heart of a simulation: virtual time, and which piece of work runs next. Everything runs on the thread
-// that calls Step; where the order is free (between executors, between a timer that is due and posted work)
-// it is drawn from the seed, so that a seed stands for one run. Time stands still while there is work and
-// then jumps to the next timer.
+// SimScheduler keeps the virtual time of a simulation and decides which piece of work runs next. All work
+// runs on the thread that calls Step(). If several executors, or a due timer and posted work, are ready at
+// once, the seed decides the order. The same seed therefore always produces the same run. Time stands still
+// while work is ready, and then jumps to the next timer.
 #pragma once
 
 #include <cstdint>
@@ -22,28 +22,30 @@ class SimScheduler {
   SimScheduler(const SimScheduler&) = delete;
 
   MonotonicTime now() const { return now_; }
-  // Runs `work` outside of every executor after `delay`.
+  // Runs `work` after `delay`, outside of any executor.
   void After(absl::Duration delay, absl::AnyInvocable<void()>&& work);
 
-  // Executors come and go with the nodes; they are served as long as they are listed.
+  // Register and unregister an executor when its node starts or crashes.
   void Add(SimExecutor* executor) { executors_.push_back(executor); }
   void Remove(SimExecutor* executor);
 
-  // Runs one piece of work, after moving time if nothing is ready. False: nothing is left to come by `limit`.
+  // Runs one piece of work, and first advances the time if none is ready. Returns false if no work is due by
+  // `limit`.
   bool Step(MonotonicTime limit);
-  // Steps until nothing comes by `limit`; then it is `limit`.
+  // Runs all work that is due by `limit`, and then advances the time to `limit`.
   void RunUntil(MonotonicTime limit);
 
-  // Whether anything is left to come.
+  // Returns whether any work or timer is pending.
   bool Pending() { return FindReady() != MonotonicTime::Max(); }
 
-  // A fingerprint of what ran, in which order and when.
+  // Returns a hash of the scheduling decisions so far and of their times.
   uint64_t trace() const { return trace_; }
   Xoshiro& random() { return random_; }
   void Clear() { events_.Clear(); }
 
  private:
-  // Gives the time of the next piece of work, and notes which executors have something to do then.
+  // Returns the time of the next piece of work, and stores the executors that are ready at that time in
+  // `ready_`.
   MonotonicTime FindReady();
   void Note(uint64_t word);
 
@@ -51,7 +53,7 @@ class SimScheduler {
   MonotonicTime now_;
   TimerQueue events_;
   std::vector<SimExecutor*> executors_;
-  std::vector<SimExecutor*> ready_;  // FindReady's
+  std::vector<SimExecutor*> ready_;
   uint64_t steps_without_time_ = 0;
   uint64_t trace_ = 0xcbf29ce484222325;
 };

@@ -13,7 +13,7 @@ struct SimTransport::Life {
   SimNetwork& network;
   const std::string host;
   bool alive = true;
-  // The ends that this node holds: what Kill has to end.
+  // A connection end that this node holds, and that Kill() must end.
   struct Held {
     std::shared_ptr<SimLink> link;
     int side;
@@ -128,8 +128,8 @@ class SimListener : public Listener {
   const std::shared_ptr<SimPort> port_;
 };
 
-// A connection attempt of one life of a node. The link is held from the answer on, so that a crash ends it
-// even if the coroutine that asked was not resumed any more.
+// A connection attempt. The link is registered with the client as soon as the response arrives, so that a
+// crash ends the link even if the connecting coroutine has not been resumed yet.
 struct Attempt {
   std::shared_ptr<Life> client;
   std::shared_ptr<SimLink> link;
@@ -144,14 +144,14 @@ struct Attempt {
       client->Hold(link, 0);
       if (answered->Set(link)) return;
       client->LetGo(link.get(), 0);
-      link->Abort(0);  // nobody waits for it any more
+      link->Abort(0);  // The connection attempt has already timed out.
     }
   }
 };
 
 void ArriveAtServer(SimNetwork& network, const Attempt& attempt) {
   const Endpoint& server = attempt.link->endpoint(1);
-  if (!network.IsUp(server.host)) return;  // nobody answers
+  if (!network.IsUp(server.host)) return;  // A host that is down does not respond.
   const std::shared_ptr<SimPort> port = network.FindPort(server);
   const bool accepted = port != nullptr && port->accept != nullptr;
   if (accepted) port->accept(attempt.link);

@@ -1,5 +1,5 @@
-// What one life of a simulated node sees of the network. The host names "", "0.0.0.0", "localhost" and
-// "127.0.0.1" mean the node itself; others are the names of nodes.
+// SimTransport gives one incarnation of a simulated node access to the network. The host names "", "0.0.0.0",
+// "localhost" and "127.0.0.1" refer to the node itself. All other host names are node names.
 #pragma once
 
 #include <memory>
@@ -13,22 +13,23 @@ namespace dohle::env {
 
 class SimTransport : public Transport {
  public:
-  // How the node's connections end when it dies.
+  // The kind of crash. When a process dies, its connections are reset. After a power failure, peers get no
+  // notification.
   enum class Death { kProcess, kPower };
 
   SimTransport(SimNetwork& network, std::string host);
   ~SimTransport() override;
 
-  // Nothing comes in or goes out any more; the peers learn of it as the kind of death lets them.
+  // Stops all traffic of this incarnation, and ends its connections as `death` specifies.
   void Kill(Death death);
 
-  // Connections are dealt out in turn.
+  // Accepted connections are assigned to `executors` round-robin.
   StatusOr<std::unique_ptr<Listener>> Listen(const Endpoint& endpoint, std::span<Executor* const> executors,
                                              AcceptHandler handler) override;
   Task<StatusOr<std::unique_ptr<Connection>>> Connect(Executor& executor, Endpoint endpoint,
                                                       absl::Duration timeout) override;
 
-  // Shared with connections and listeners, which may outlive the transport.
+  // The state that is shared with connections and listeners, which may outlive the transport.
   struct Life;
 
  private:

@@ -9,7 +9,7 @@
 namespace dohle::env {
 namespace {
 
-constexpr int64_t kEpochMs = 1'700'000'000'000;  // the wall time when a simulation starts
+constexpr int64_t kEpochMs = 1'700'000'000'000;  // The wall time at the start of a simulation.
 
 class SimClock : public Clock {
  public:
@@ -37,7 +37,7 @@ class SimRandom : public Random {
   Xoshiro generator_;
 };
 
-// Each work takes its own time, so the seed decides their order.
+// Each submitted function runs after its own random delay, so the seed decides their order.
 class SimBlockingPool : public BlockingPool {
  public:
   SimBlockingPool(SimScheduler& scheduler, const absl::Duration& at_least, const absl::Duration& at_most)
@@ -108,7 +108,8 @@ bool SimNode::running() const { return life_ != nullptr; }
 
 void SimNode::Crash(Death death) {
   DOHLE_CHECK(running() && Executor::Current() == nullptr);
-  // The outside is cut off before anything is destroyed: destructors must not reach the disk or the network.
+  // Disconnect the node before destroying anything, because destructors must not reach the disk or the
+  // network.
   Life& life = *past_lives_.emplace_back(std::move(life_));
   life.file_system.Kill();
   life.transport.Kill(death);
@@ -119,7 +120,7 @@ void SimNode::Crash(Death death) {
   if (death == Death::kPower) {
     disk_.LoseUnsynced();
   } else {
-    network_.SetHostUp(name_, true);  // the kernel lives on, and refuses
+    network_.SetHostUp(name_, true);  // The kernel is still running and refuses connections.
   }
 }
 

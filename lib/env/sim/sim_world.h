@@ -1,12 +1,13 @@
-// A simulated world: nodes with their own disks, executors and addresses, one network, one virtual time. One
-// thread, one seed, one run.
+// SimWorld is a deterministic simulation of a cluster. Each node has its own disk, executors and host name,
+// and all nodes share one network and one virtual clock. Everything runs on the calling thread, and the same
+// seed always produces the same run.
 //
 //   SimWorld world(seed);
 //   SimNode& node = world.AddNode("node-1");
 //   auto broker = std::make_unique<Broker>(node.env());
 //   world.RunFor(absl::Seconds(5));
-//   node.Crash(SimNode::Death::kPower);     // first the crash: the node's coroutines are destroyed ...
-//   broker.reset();                         // ... then what they used; it can't touch the disk any more
+//   node.Crash(SimNode::Death::kPower);  // Crash first, which destroys the node's coroutines.
+//   broker.reset();                      // Then destroy the objects that they used.
 //   node.Restart();
 //   broker = std::make_unique<Broker>(node.env());
 #pragma once
@@ -26,32 +27,34 @@ namespace dohle::env {
 
 class SimNode {
  public:
-  // What the wall clock shows beside the true time.
+  // The error of the node's wall clock relative to the true time.
   struct WallClock {
     absl::Duration offset;
     double drift = 0;
     MonotonicTime since;
   };
-  using Death = SimTransport::Death;  // kProcess: what was written stays; kPower: what was not synced may go
+  // With kProcess, all written data survives. With kPower, unsynced data may be lost.
+  using Death = SimTransport::Death;
 
   SimNode(SimScheduler& scheduler, SimNetwork& network, std::string name, int executors);
   ~SimNode();
 
   const std::string& name() const { return name_; }
-  // The environment of the life that is running, until Crash. What is owned outside coroutines (files,
-  // connections, listeners) may outlive the crash, not the world.
+  // Returns the environment of the current incarnation, which is usable until Crash(). The node must be
+  // running. Files, connections and listeners may outlive a crash, but not the SimWorld.
   Env& env();
   bool running() const;
-  // Drops what is queued, destroys every coroutine of the node where it waits, and makes what is left of this
-  // life powerless. Not from the node's own work: from the test, or from SimWorld::After.
+  // Discards the node's queued work, destroys its suspended coroutines, and disconnects the remaining objects
+  // of this incarnation from the disk and the network. Call it from the test or from SimWorld::After(), never
+  // on an executor.
   void Crash(Death death);
   void Restart();
 
   SimDisk& disk() { return disk_; }
-  // How long work on the blocking pool takes: a slow disk.
+  // Sets the range of the time that work on the blocking pool takes, for example to simulate a slow disk.
   void SetBlockingDelay(absl::Duration at_least, absl::Duration at_most);
-  // The node's wall clock is off by so much, and from now on goes wrong by so much more for every second that
-  // passes (0.01: it is fast by a percent). Its monotonic time isn't.
+  // Shifts the node's wall clock by `offset`, and makes it drift from now on. A `drift` of 0.01 makes it run
+  // one percent fast. The monotonic clock is not affected.
   void SetWallClock(absl::Duration offset, double drift = 0);
 
  private:
@@ -67,7 +70,8 @@ class SimNode {
   absl::Duration blocking_at_most_ = absl::Milliseconds(2);
   WallClock wall_clock_;
   std::unique_ptr<Life> life_;
-  std::vector<std::unique_ptr<Life>> past_lives_;  // who held a reference to an executor may still do so
+  // Earlier incarnations are kept, because other objects may still refer to their executors.
+  std::vector<std::unique_ptr<Life>> past_lives_;
 };
 
 class SimWorld {
@@ -76,23 +80,24 @@ class SimWorld {
   ~SimWorld();
 
   uint64_t seed() const { return seed_; }
-  // A host of that name, running.
+  // Adds a running node whose host name is `name`.
   SimNode& AddNode(const std::string& name, int executors = 1);
   SimNetwork& network() { return network_; }
 
   MonotonicTime now() const { return scheduler_.now(); }
   void RunFor(absl::Duration duration) { scheduler_.RunUntil(now() + duration); }
-  // Until nothing is left to run and no timer set. False if that was not within `limit`.
+  // Runs until no work or timer is pending. Returns false if that does not happen within `limit`.
   bool RunUntilIdle(absl::Duration limit = absl::Hours(1));
-  // Until `done` holds. False if it doesn't within `limit`.
+  // Runs until `done` returns true. Returns false if that does not happen within `limit`.
   bool RunUntil(const std::function<bool()>& done, absl::Duration limit = absl::Hours(1));
-  // Runs `work` in the middle of the run, outside of every node: to crash, cut, heal.
+  // Runs `work` after `delay`, outside of any node. Use it to crash nodes or partition the network during a
+  // run.
   void After(absl::Duration delay, absl::AnyInvocable<void()> work) {
     scheduler_.After(delay, std::move(work));
   }
-  // A fingerprint of the run: the same for the same seed and test.
+  // Returns a hash of the run so far. It is the same for the same seed and test.
   uint64_t trace() const { return scheduler_.trace(); }
-  // Chance for the test itself.
+  // Returns a random number generator for the test's own use.
   Xoshiro& random() { return random_; }
 
  private:

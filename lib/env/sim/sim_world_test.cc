@@ -50,7 +50,7 @@ TEST_F(SimWorldTest, TimeJumpsToTheNextTimer) {
   EXPECT_EQ(node.env().clock.WallTimeMs() - wall_ms, 1000);
 }
 
-TEST_F(SimWorldTest, AWallClockGoesWrong) {
+TEST_F(SimWorldTest, WallClockHasOffsetAndDrift) {
   SimWorld world(seed_);
   SimNode& node = world.AddNode("a");
   const int64_t wall_ms = node.env().clock.WallTimeMs();
@@ -76,7 +76,7 @@ TEST_F(SimWorldTest, TimersAreCancelled) {
   EXPECT_EQ(ran, 1);
 }
 
-// --- a little client and server
+// --- A small echo client and server
 
 Task<void> Echo(std::unique_ptr<Connection> connection) {
   std::string buffer(1000, '\0');
@@ -180,7 +180,7 @@ TEST_F(SimWorldTest, ConnectFailsAsTheSystemWould) {
   EXPECT_EQ(stopped.status.code(), StatusCode::kUnavailable);
 }
 
-TEST_F(SimWorldTest, ACutHoldsAStreamUpUntilItHeals) {
+TEST_F(SimWorldTest, PartitionStallsStreamUntilHealed) {
   for (const bool to_server : {true, false}) {
     SimWorld world(seed_);
     SimNode& server = world.AddNode("server");
@@ -212,7 +212,7 @@ TEST_F(SimWorldTest, ResetBreaksConnections) {
   EXPECT_EQ(client.status.code(), StatusCode::kUnavailable);
 }
 
-TEST_F(SimWorldTest, AKilledProcessIsNoticedAtOnceAndACutPowerOnlyAfterItIsBack) {
+TEST_F(SimWorldTest, PeerNoticesKilledProcessImmediatelyButNotPowerFailure) {
   for (const Death death : {Death::kProcess, Death::kPower}) {
     SimWorld world(seed_);
     SimNode& server = world.AddNode("server");
@@ -234,7 +234,7 @@ TEST_F(SimWorldTest, AKilledProcessIsNoticedAtOnceAndACutPowerOnlyAfterItIsBack)
   }
 }
 
-// --- crashes
+// --- Crashes
 
 struct Counted {
   explicit Counted(int* counter) : count(counter) { ++*count; }
@@ -282,7 +282,7 @@ TEST_F(SimWorldTest, ACrashDestroysEveryCoroutineOfTheNodeAndNoOther) {
   world.RunFor(absl::Seconds(1));
   EXPECT_EQ(alive, 0);
   EXPECT_EQ(others_alive, 1);
-  shot->Set(1);  // too late, and harmless
+  shot->Set(1);  // Setting the value after the crash must be harmless.
   bool ran = false;
   dead->Post([&] { ran = true; });
   EXPECT_TRUE(world.RunUntilIdle(absl::Hours(2)));
@@ -312,8 +312,9 @@ TEST_F(SimWorldTest, ConnectionsInEveryStageSurviveACrashOfEitherSide) {
   }
 }
 
-// What is shown to the tap is what was written; what is sent astray arrives like any other.
-TEST_F(SimWorldTest, StraysArriveOnConnectionsOfTheirOwn) {
+// The tap sees the bytes that the client writes. SendStray() delivers bytes on a new connection, which is not
+// tapped.
+TEST_F(SimWorldTest, InjectedBytesArriveOnNewConnection) {
   SimWorld world(seed_);
   SimNode& server = world.AddNode("server", 2);
   SimNode& node = world.AddNode("node");

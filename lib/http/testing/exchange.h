@@ -1,4 +1,4 @@
-// Bytes to a server and all that comes back: for tests that look at an answer as it is on the wire.
+// A helper for tests that inspect the raw bytes of an HTTP response.
 #pragma once
 
 #include <future>
@@ -10,8 +10,8 @@
 
 namespace dohle::http {
 
-// Sends `request` over a connection of its own and reads until the server closes; "" if it can't be reached.
-// `answer` is set at the end; it and `env` outlive the task.
+// Sends `request` on a new connection, reads until the server closes it, and stores all received bytes in
+// `answer`. Stores an empty string if the server is unreachable. `answer` and `env` must outlive the task.
 inline env::Task<void> Exchange(env::Env* env, env::Endpoint endpoint, std::string request,
                                 std::promise<std::string>* answer) {
   std::string received;

@@ -30,7 +30,7 @@ int MinFieldSize(const Message& message, const Field& field, int version) {
     case Base::kRecords:
       return flexible ? 1 : 4;
     case Base::kStruct:
-      return 1;  // of a nullable one the mark; of others at least one byte, which is enough for a bound
+      return 1;  // A lower bound is enough, and every struct takes at least one byte.
   }
   return 1;
 }
@@ -89,7 +89,7 @@ int MinElementSize(const Message& message, const Field& array) {
 
 void Lines::Add(const std::string& line) {
   const bool is_namespace =
-      line.starts_with("namespace ") || line.starts_with("}  // namespace");  // don't indent
+      line.starts_with("namespace ") || line.starts_with("}  // namespace");  // Namespaces are not indented.
   if (line.starts_with('}') && !is_namespace) --depth_;
   if (!line.empty()) text_ += std::string(static_cast<size_t>(depth_) * 2, ' ') + line;
   text_ += '\n';

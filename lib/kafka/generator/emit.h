@@ -1,4 +1,4 @@
-// What the generator writes: text of C++ files. One function a file, all pure.
+// Pure functions that produce the text of the generated C++ files.
 #pragma once
 
 #include <string>
@@ -8,20 +8,21 @@
 
 namespace dohle::kafka::generator {
 
-std::string SnakeCase(const std::string& name);  // ProduceRequest -> produce_request
-std::string ApiName(const Message& request);     // ProduceRequest -> Produce
+std::string SnakeCase(const std::string& name);  // Converts "ProduceRequest" to "produce_request".
+std::string ApiName(const Message& request);     // Returns "Produce" for ProduceRequest.
 
 // Returns the #include directive for the message's header.
 std::string Include(const Message& message);
 
-// The fewest bytes that a value of `message_struct` takes in any version, at least 1.
+// Returns a lower bound, over all versions, for the encoded size of `message_struct`. It is at least 1.
 int MinSize(const Message& message, const Struct& message_struct);
 int MinElementSize(const Message& message, const Field& array);
 
+// Return the text of the header and of the source file for one message.
 std::string MessageHeader(const Message& message);
 std::string MessageSource(const Message& message);
 
-// Over all messages, sorted by name.
+// The functions below take all messages, sorted by name, and each returns the text of one file.
 using Messages = std::vector<Message>;
 std::string ApiKeysHeader(const Messages& messages);
 std::string ApiKeysSource(const Messages& messages);
@@ -30,10 +31,11 @@ std::string MetadataRecordSource(const Messages& messages);
 std::string PrintersSource(const Messages& messages);
 std::string RegistrySource(const Messages& messages);
 
-// Appends lines with the indentation of the braces that are open.
+// Accumulates lines of code and indents them according to the open braces.
 class Lines {
  public:
-  void Add(const std::string& line);  // "}…" closes a level, "…{" opens one; "" is an empty line
+  // Appends a line. A leading '}' reduces the indentation, and a trailing '{' increases it.
+  void Add(const std::string& line);
   std::string Take() { return std::move(text_); }
 
  private:

@@ -5,8 +5,9 @@
 namespace dohle::kafka::generator {
 namespace {
 
-// Nested structs stand in front of their message, under a name of both, and it has an alias of their own
-// name. Inside it the defaults of their members would not be known yet where std::optional asks for them.
+// A nested struct is defined before its message as Message_Struct, and the message has an alias for it. If it
+// were defined inside the message, its default member initializers would not be available yet when
+// std::optional needs them.
 std::string StructType(const Message& message, const std::string& name) { return message.name + "_" + name; }
 
 std::string BaseType(const Message& message, const Field& field) {
@@ -47,19 +48,20 @@ bool IsNumber(Base base) {
 
 std::string Number(const Field& field) {
   const std::string value = field.default_value.value_or(field.base == Base::kBool ? "false" : "0");
-  // The literal of the least value would be out of range before its sign is applied.
+  // As a literal, this value would overflow an int before the minus sign is applied.
   if (value == "-2147483648") return "INT32_MIN";
   return value;
 }
 
-// "std::optional<std::vector<Topic>> topics{std::in_place};  // versions 1+"
+// Returns a member declaration such as "int32_t timeout_ms = 0;  // versions 1+".
 std::string Declaration(const Message& message, const Field& field) {
   std::string type = BaseType(message, field);
   if (field.array) type = "std::vector<" + type + ">";
   std::string init;
   if (field.can_be_null()) {
     type = "std::optional<" + type + ">";
-    // Kafka's defaults: empty, not null, unless the schema says null; but records are null.
+    // As in Kafka, a nullable field defaults to empty unless the schema specifies null. Records default to
+    // null.
     if (!field.defaults_to_null() && field.base != Base::kRecords) init = "{std::in_place}";
   } else if (!field.array && IsNumber(field.base)) {
     init = " = " + Number(field);

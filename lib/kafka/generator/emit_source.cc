@@ -7,7 +7,8 @@
 namespace dohle::kafka::generator {
 namespace {
 
-// "version >= 3 && version <= 7" for `inner` given that `outer` holds; "" if that is always so.
+// Returns a condition such as "version >= 3 && version <= 7" that tests for `inner`, given that the version
+// is in `outer`. Returns an empty string if the condition is always true.
 std::string Condition(Range inner, Range outer) {
   std::string condition;
   if (inner.min > outer.min) condition = "version >= " + std::to_string(inner.min);
@@ -98,7 +99,7 @@ class SourceEmitter {
     out_.Add("}");
   }
 
-  // Declares `flexible`, where it depends on the version.
+  // Emits the variable `flexible` if its value depends on the version.
   void AddFlexible(const Struct& fields) {
     range_ = fields.versions;
     if (message_.flexible.empty() || fields.versions.max < message_.flexible.min) {
@@ -153,7 +154,7 @@ class SourceEmitter {
       out_.Add(sink + ".NullArray(" + Flexible(field) + ", " + Nullable(field) + ");");
       out_.Add("}");
     } else if (field.base == Base::kStruct) {
-      // Kafka's mark is a byte, -1 or 1, but in a tagged field an unsigned varint, 0 or 1.
+      // Kafka marks null with the byte -1 (1 if present), but in a tagged field with the unsigned varint 0.
       out_.Add(sink + (field.tag.has_value() ? ".UnsignedVarint(" + value + ".has_value() ? 1 : 0);"
                                              : ".Present(" + value + ".has_value());"));
       out_.Add("if (" + value + ".has_value()) {");
@@ -169,7 +170,7 @@ class SourceEmitter {
     }
   }
 
-  // A tagged field is left out while it has its default.
+  // Returns the condition under which a tagged field is written. It is omitted if it has its default value.
   static std::string DiffersFromDefault(const Message& message, const Field& field) {
     const std::string value = "m." + field.name;
     if (field.can_be_null()) {
@@ -269,8 +270,8 @@ class SourceEmitter {
       out_.Add("if (" + reader +
                (field.tag.has_value() ? ".UnsignedVarint() != 0" : ".Present(" + Nullable(field) + ")") +
                ") {");
-      // Not just emplace(): clang holds a nested struct with initializers for not default constructible
-      // there.
+      // A plain emplace() does not compile here, because clang does not consider a nested struct with member
+      // initializers to be default constructible.
       out_.Add("ReadFields(" + reader + ", " + value + ".emplace(decltype(" + value +
                ")::value_type()), version);");
       out_.Add("} else {");
@@ -334,7 +335,7 @@ class SourceEmitter {
   const Message& message_;
   Lines out_;
   std::string type_;
-  std::string flexible_;  // an expression: true, false or the variable
+  std::string flexible_;  // A C++ expression: "true", "false" or "flexible".
   Range range_;
 };
 

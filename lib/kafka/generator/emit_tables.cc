@@ -1,5 +1,5 @@
-// What is generated over all messages: the table of APIs, the variant of metadata records, the registry of
-// codecs.
+// Generates the files that cover all messages: the table of APIs, the variant of metadata records, and the
+// message registry.
 #include <algorithm>
 
 #include "lib/kafka/generator/emit.h"

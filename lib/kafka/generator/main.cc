@@ -1,7 +1,7 @@
-// kafka_generator <schema directory> <output directory>
+// Usage: kafka_generator <schema directory> <output directory>
 //
-// Reads every *.schema and writes the C++ of all messages. A file whose text did not change is not touched,
-// so that the build recompiles only what a schema really changed.
+// Reads all *.schema files and writes the C++ code for their messages. Unchanged files are not rewritten, so
+// the build recompiles only the files that a schema change affects.
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
@@ -33,7 +33,7 @@ bool WriteIfChanged(const fs::path& path, const std::string& text) {
   return static_cast<bool>(out);
 }
 
-// What concerns more than one file.
+// Checks that every request has a response with the same key, name and versions.
 bool Check(const Messages& messages) {
   std::map<int, const Message*> responses;
   for (const Message& message : messages) {

@@ -47,7 +47,8 @@ class Parser {
     std::exit(1);
   }
 
-  // Puts the next line that says something into lines_; false at the end.
+  // Reads the next line that is neither blank nor a comment into lines_. Returns false at the end of the
+  // file.
   bool NextLine() {
     std::string raw;
     while (std::getline(text_, raw)) {
@@ -75,7 +76,7 @@ class Parser {
     return std::atoi(word.c_str());
   }
 
-  // "3-7", "3", "3+" within `outer`.
+  // Parses a range such as "3-7", "3" or "3+", which must lie within `outer`.
   Range ParseRange(const std::string& word, Range outer) const {
     Range range = outer;
     if (word.ends_with('+')) {
@@ -209,11 +210,11 @@ class Parser {
   std::string file_;
   std::istringstream text_;
   int line_number_ = 0;
-  std::vector<Line> lines_;  // at most the one line that was looked at and not taken
+  std::vector<Line> lines_;  // One line of lookahead, at most.
   Message message_;
 };
 
-// Common structs stand at the end of the file, behind their users; C++ wants them before.
+// A schema defines shared structs after their users, but C++ needs them to be defined first.
 void SortStructs(Message* message) {
   std::vector<Struct> sorted;
   std::set<std::string> placed;

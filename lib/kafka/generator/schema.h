@@ -1,4 +1,4 @@
-// The model of one schema file, and its parser. The form is described in lib/kafka/schema/README.md.
+// The in-memory model of a schema file, and its parser. lib/kafka/schema/README.md describes the syntax.
 #pragma once
 
 #include <memory>
@@ -9,7 +9,7 @@
 
 namespace dohle::kafka::generator {
 
-// Versions min to max, both included; empty if min > max.
+// An inclusive range of versions. It is empty if min > max.
 struct Range {
   int min = 0;
   int max = -1;
@@ -36,18 +36,18 @@ enum class Base {
 };
 
 struct Field {
-  std::string name;  // snake_case
+  std::string name;  // The name in snake_case.
   Base base = Base::kInt8;
-  std::string struct_name;  // if base is kStruct
+  std::string struct_name;  // Set only if `base` is kStruct.
   bool array = false;
-  Range versions;                            // where it is present
-  Range nullable;                            // where it may be null
-  std::optional<int> tag;                    // a tagged field of the flexible versions
-  std::optional<std::string> default_value;  // as written: a number, true, "", null
+  Range versions;                            // The versions that have this field.
+  Range nullable;                            // The versions in which it may be null.
+  std::optional<int> tag;                    // Set for a tagged field (KIP-482).
+  std::optional<std::string> default_value;  // The default as it is written in the schema.
   bool map_key = false;
   bool ignorable = false;
-  bool inflexible = false;  // its length keeps the old form in flexible versions
-  std::string entity;       // what the value names: topic_name, broker_id, …
+  bool inflexible = false;  // If true, the length is not compact even in flexible versions.
+  std::string entity;       // The kind of entity that the value names, such as topic_name or broker_id.
 
   bool can_be_null() const { return !nullable.empty(); }
   bool defaults_to_null() const { return default_value == "null"; }
@@ -62,20 +62,21 @@ struct Struct {
 struct Message {
   std::string file;
   std::string comment;
-  std::string kind;  // request, response, header, data, metadata_record, group_key, …
+  std::string kind;  // For example, "request", "response", "header" or "metadata_record".
   std::optional<int> key;
   std::string name;
-  Range versions;  // empty for an API that was removed
+  Range versions;  // Empty for an API that was removed.
   bool latest_unstable = false;
-  Range flexible;  // empty if never
+  Range flexible;  // Empty if no version is flexible.
   std::vector<std::string> listeners;
-  Struct body;                  // the message itself
-  std::vector<Struct> structs;  // those it is made of, each before its users
+  Struct body;                  // The top-level fields of the message.
+  std::vector<Struct> structs;  // The nested structs. Each one precedes the structs that use it.
 
   const Struct& FindStruct(std::string_view struct_name) const;
 };
 
-// Ends the program with file:line and a message if the text is not a schema: the build is the only caller.
+// Parses a schema. On a syntax error, prints the file, the line and a message, and exits the process. That is
+// acceptable because only the build runs the generator.
 Message ParseSchema(const std::string& file, const std::string& text);
 
 }  // namespace dohle::kafka::generator
