@@ -10,7 +10,7 @@ add_subdirectory(server)
 
 configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/broker/version.h @ONLY)
 
-# The broker as a whole; the program; what its command line says.
+# The library that assembles a broker from its components, the command-line library, and the program.
 dohle_library(broker
   SRCS broker.cc first_format.cc initial_controllers.cc listeners.cc metadata_directory.cc part_options.cc
   DEPS broker_server)

@@ -53,13 +53,13 @@
 namespace dohle {
 namespace {
 
-// How long a metadata answer is held at most while the quorum finds out about a leader that was lost: a new
-// active controller is there by then as well.
+// The maximum time for which a Metadata response is delayed while the controller decides about a leader whose
+// connection was lost. It is long enough to elect a new active controller as well.
 constexpr absl::Duration kLostLeaderPatience = absl::Seconds(1);
 constexpr absl::Duration kSayAfter = absl::Seconds(2);
 constexpr absl::Duration kSayInterval = absl::Seconds(10);
 
-// Says from time to time what is waited for, until it is there.
+// Periodically logs that the node is waiting for `what`, until `there` is signalled.
 env::Task<void> SayUntil(std::shared_ptr<env::StopSignal> there, std::string_view what) {
   bool over = co_await there->SleepFor(kSayAfter);
   while (!over) {
@@ -70,7 +70,7 @@ env::Task<void> SayUntil(std::shared_ptr<env::StopSignal> there, std::string_vie
 
 }  // namespace
 
-// In the order of construction; destroyed in reverse.
+// The members are declared in order of construction, and are destroyed in reverse order.
 struct Broker::Parts {
   Parts(env::Env& environment, server::LoadedConfig config, std::string name, OnFailure failed)
       : env(environment),
@@ -101,7 +101,7 @@ struct Broker::Parts {
 
   env::Task<void> Stop();
   env::Task<Status> CloseLogs();
-  // Whether another broker may take over what this one leads.
+  // Returns whether another active broker exists that could take over this broker's leaderships.
   bool HasOtherBrokers() const;
 
   env::Env& env;
@@ -121,7 +121,7 @@ struct Broker::Parts {
   Listeners listeners;
   std::unique_ptr<storage::LogRegistry> logs;
   MetadataDirectory metadata_directory;
-  Uuid incarnation_id;  // of the broker, from before its first metadata on
+  Uuid incarnation_id;  // Identifies this broker process. It is set before any metadata is applied.
   std::unique_ptr<metadata::MetadataLog> metadata_log;
   server::ServerConfigValidator validator;
   std::unique_ptr<controller::Controller> controller;
@@ -148,7 +148,7 @@ struct Broker::Parts {
   std::unique_ptr<server::Registration> registration;
   std::unique_ptr<server::BrokerMetricsSource> metrics_source;
   std::unique_ptr<server::MetricsScraper> scraper;
-  std::shared_ptr<env::OneShot<bool>> start_ended;  // while Start is under way, and after it
+  std::shared_ptr<env::OneShot<bool>> start_ended;  // Null before Start(), and set when Start() ends.
   std::atomic<bool> stopping{false};
   bool stopped = false;
 };
@@ -172,7 +172,7 @@ Status Broker::Parts::ListenForAdmin() {
 
 Status Broker::Parts::OpenStorage() {
   DOHLE_RETURN_IF_ERROR(FormatNewDirectories(env, live_config.started_with(), host_name));
-  // This comes first, because opening a log directory removes its mark of a clean shutdown.
+  // Check the metadata directory first, because opening a log directory removes its clean shutdown marker.
   DOHLE_ASSIGN_OR_RETURN(metadata_directory,
                          OpenMetadataDirectory(env.file_system, live_config.started_with()));
   DOHLE_ASSIGN_OR_RETURN(logs,
@@ -198,7 +198,7 @@ Status Broker::Parts::OpenStorage() {
   return OkStatus();
 }
 
-// Made on every node; on one that is a broker only it never becomes active.
+// Every node has a controller object. On a node that is only a broker, it never becomes active.
 void Broker::Parts::MakeController() {
   controller::ControllerConfig options = ToControllerConfig(config(), listeners.ControllerEndpoints());
   options.cluster_id = cluster_id;
@@ -328,7 +328,8 @@ void Broker::Parts::MakeServices() {
 }
 
 env::Task<Status> Broker::Parts::JoinQuorum() {
-  // First: from when on a broker is fenced in the metadata, it is to be known that it just left.
+  // This publisher comes first. As soon as the metadata shows a broker as fenced, the broker must already be
+  // recorded as recently departed.
   metadata_log->AddPublisher(&departed_brokers);
   metadata_log->AddPublisher(&suspected_brokers);
   metadata_log->AddPublisher(&live_config);
@@ -342,7 +343,7 @@ env::Task<Status> Broker::Parts::JoinQuorum() {
     metadata_log->AddQuorumListener(duties.get());
   }
   metadata_log->AddQuorumListener(channel.get());
-  // Votes must get through before there is a leader.
+  // Serve the controller listeners now, because electing a leader requires Vote requests.
   listeners.ServeControllers(*services);
   co_return co_await metadata_log->Start();
 }
@@ -408,7 +409,7 @@ void Broker::Parts::ServeMetrics() {
 }
 
 env::Task<Status> Broker::Parts::Start() {
-  // First of all: whether it is ready is asked while it recovers.
+  // Start the admin endpoint first, because readiness probes arrive while the logs are being recovered.
   DOHLE_CO_RETURN_IF_ERROR(ListenForAdmin());
   DOHLE_CO_RETURN_IF_ERROR(listeners.BindControllers());
   auto open = [this] { return OpenStorage(); };
@@ -447,9 +448,10 @@ bool Broker::Parts::HasOtherBrokers() const {
   return false;
 }
 
-// Who hasn't registered has taken nothing in: it ends as clean as it came. Else a broker that is stopped
-// while it waits for a controller would count as one that may have forgotten something (KIP-966). What it has
-// asked for may have been taken without its hearing of it: the next one goes on under its incarnation.
+// A broker that has not registered has accepted no writes, so it keeps the shutdown marker that it started
+// with. Otherwise a broker that is stopped while waiting for a controller would count as uncleanly shut down,
+// and as possibly having lost data (KIP-966). The controller may have accepted a registration whose response
+// never arrived, so the marker also stores the incarnation id for the next process to reuse.
 env::Task<Status> Broker::Parts::CloseLogs() {
   if (replicas != nullptr && registration != nullptr) {
     const BrokerEpoch epoch = broker_epoch.Get();
@@ -472,14 +474,15 @@ env::Task<void> Broker::Parts::Stop() {
   if (admin != nullptr) admin->NotReady();
   stopping = true;
   if (start_ended != nullptr && !start_ended->settled()) {
-    // It waits for the quorum, or for a controller, if for anything.
+    // Start() can only be blocked on the quorum or on a controller. Stopping these components unblocks it.
     if (registration != nullptr) co_await registration->Stop();
     if (channel != nullptr) channel->Stop();
     if (metadata_log != nullptr) (void)co_await metadata_log->Stop();
     co_await start_ended->WaitForever();
   }
-  // What this broker leads moves while it still serves; if there is nobody to move it to, it just ends. Whose
-  // metadata log has failed wouldn't hear of it, and lead on beside others: clients have to go first.
+  // Normally the controlled shutdown moves the leaderships away while this broker still serves clients. That
+  // is pointless if there is no other broker. If the metadata log has failed, this broker would not learn
+  // about the new leaders and would keep acting as a leader, so the clients must be disconnected first.
   const bool serves_on = registration != nullptr && HasOtherBrokers() && !metadata_log->Describe().failed;
   if (serves_on) co_await registration->Stop();
   co_await listeners.StopBrokers();

@@ -1,8 +1,8 @@
-// A node as a whole, broker, controller or both (process.roles): makes the parts, starts them in order, stops
-// them in reverse.
+// Broker is a complete node, which acts as a broker, a controller or both, depending on process.roles. It
+// creates all components, starts them in order, and stops them in reverse order.
 //
-// Start runs on an executor; Stop is called by the thread that owns the environment, never by one of its
-// executors.
+// Start() runs on the first executor. Stop() must be called by the thread that owns the environment, and
+// never on an executor.
 #pragma once
 
 #include <functional>
@@ -19,27 +19,33 @@ namespace dohle {
 
 class Broker {
  public:
-  // Why the node can't go on: its metadata log has failed, so it would never learn again who leads. Then call
-  // Stop. Told once, on any thread; not while the broker stops.
+  // Reports that the metadata log has failed. The node cannot continue, because it would never learn about
+  // leader changes again, so the owner must call Stop(). The function is called at most once, on any thread,
+  // and not while the broker is stopping.
   using OnFailure = std::function<void(const Status&)>;
 
-  // `host_name` stands for an empty host in listeners. `env` outlives the broker.
+  // `host_name` replaces an empty host in the listener configuration. `env` must outlive the broker.
   Broker(env::Env& env, server::LoadedConfig config, std::string host_name, OnFailure on_failure);
   ~Broker();
 
-  // Ends when requests are served, or with the reason why they can't be: then call Stop. Waits for the
-  // metadata quorum for as long as it takes, unless this node is a controller only. On the first executor.
+  // Starts the node, and returns once it serves requests. If it returns an error, the caller must still call
+  // Stop(). Unless the node is only a controller, it waits for the metadata quorum without a time limit. Must
+  // run on the first executor.
   env::Task<Status> Start();
-  // Serves no more, closes the logs, marks a clean shutdown. Also while Start is under way, which then ends
-  // with kCancelled. Idempotent. Without it, as a crash: only once the environment has stopped may the broker
-  // then be destroyed.
+  // Stops serving, closes the logs and marks the shutdown as clean. It blocks until that is done. It may be
+  // called while Start() is in progress, which then returns kCancelled. Safe to call more than once.
+  //
+  // Destroying a broker without stopping it is equivalent to a crash, and is only allowed after the
+  // environment has stopped.
   void Stop();
-  // The same from within, on the first executor: as simulated nodes stop. Once, and not beside Stop.
+  // Works like Stop(), but runs as a coroutine on the first executor. Simulations use it. Call it only once,
+  // and never concurrently with Stop().
   env::Task<void> StopFromWithin();
 
-  // "PLAINTEXT://localhost:9092", as bound. Once started.
+  // Returns the bound listeners, such as "PLAINTEXT://localhost:9092". Call it after Start() has succeeded.
   std::vector<std::string> ListenerTexts() const;
-  // "http://localhost:9404/metrics"; nothing if switched off.
+  // Returns the metrics URL, such as "http://localhost:9404/metrics", or an empty string if metrics are
+  // disabled.
   std::string MetricsText() const;
 
  private:

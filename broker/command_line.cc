@@ -42,7 +42,7 @@ Status Usage(std::string message) {
   return Status(StatusCode::kInvalidArgument, message + " (dohle-broker --help says what can be given)");
 }
 
-// Walks over the arguments; options may be "--name value" or "--name=value".
+// Iterates over the arguments. An option may have the form "--name value" or "--name=value".
 class Arguments {
  public:
   explicit Arguments(std::span<const char* const> arguments) : left_(arguments) {}
@@ -53,7 +53,7 @@ class Arguments {
     left_ = left_.subspan(1);
     return first;
   }
-  // If `argument` is one of the names: its value.
+  // Returns the option's value if `argument` is `name` or `short_name`, and nullopt otherwise.
   StatusOr<std::optional<std::string>> Value(std::string_view argument, std::string_view name,
                                              std::string_view short_name = "") {
     if (argument == name || (!short_name.empty() && argument == short_name)) {

@@ -1,4 +1,4 @@
-// What the command line of dohle-broker says. Pure.
+// Parses the command line of dohle-broker. The functions are pure.
 #pragma once
 
 #include <map>
@@ -23,10 +23,10 @@ struct CommandLine {
     kVersion
   };
   Command command = Command::kServe;
-  std::optional<std::string> properties_file;                  // server.properties
-  std::vector<std::pair<std::string, std::string>> overrides;  // --override key=value, in order
+  std::optional<std::string> properties_file;                  // The path of server.properties.
+  std::vector<std::pair<std::string, std::string>> overrides;  // The --override options, in order.
   std::string awaited_file;
-  // storage format
+  // The remaining fields are the options of `storage format`.
   std::string cluster_id;
   bool ignore_formatted = false;
   bool standalone = false;                     // --standalone
@@ -36,7 +36,7 @@ struct CommandLine {
   std::map<std::string, int16_t> features;     // --feature name=level
 };
 
-// kInvalidArgument: a sentence that says what to do.
+// Parses the arguments, excluding the program name. Returns kInvalidArgument with a message for the user.
 StatusOr<CommandLine> ParseCommandLine(std::span<const char* const> arguments);
 
 std::string_view HelpText();

@@ -56,14 +56,16 @@ Directories Look(env::FileSystem& file_system, const server::BrokerConfig& confi
   return found;
 }
 
-// Whether directories may be made beside others that are formatted. Not the metadata directory: its log is
-// lost, and a voter that begins again with an empty one may forget what it has voted for.
+// Returns whether the unformatted directories may be added to the formatted ones. The metadata directory may
+// not, because its log has been lost, and a voter that restarts with an empty one could vote twice in an
+// epoch.
 bool MayBeAdded(const Directories& found, const server::BrokerConfig& config) {
   return std::find(found.unformatted.begin(), found.unformatted.end(), config.metadata_log.dir) ==
          found.unformatted.end();
 }
 
-// dohle.initial.controllers; none if this node isn't one of them: it finds them by the bootstrap servers.
+// Returns the voters in dohle.initial.controllers. The set is empty if this node is not one of them, and the
+// node then finds the quorum through the bootstrap servers.
 StatusOr<raft::VoterSet> FirstVoters(const server::LoadedConfig& loaded) {
   const std::string given = loaded.values.String("dohle.initial.controllers");
   raft::VoterSet voters;
@@ -112,12 +114,12 @@ Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, c
   options.node_id = config.node_id;
   options.log_dirs = found.all;
   options.metadata_log_dir = config.metadata_log.dir;
-  options.ignore_formatted = !all;  // what is formatted must have the same id then
+  options.ignore_formatted = !all;  // The formatted directories must have the same cluster id.
   DOHLE_ASSIGN_OR_RETURN(options.initial_controllers, FirstVoters(loaded));
   DOHLE_ASSIGN_OR_RETURN(options.metadata_version, FirstMetadataVersion(loaded));
   const bool chosen = !loaded.values.String("dohle.initial.controllers").empty();
-  // With controller.quorum.voters the voters aren't in the log; of a quorum of several nobody knows them
-  // here.
+  // Only a standalone node makes itself the first voter. With controller.quorum.voters, the voters are not
+  // stored in the log, and the voters of a larger dynamic quorum are unknown here.
   if (!chosen && config.quorum.voters.empty() && IsQuorumOfOne(config, host_name)) {
     for (const server::ListenerConfig& listener : ControllerEndpoints(config, host_name)) {
       options.controller_endpoints.push_back({listener.name, listener.endpoint.host, listener.endpoint.port});

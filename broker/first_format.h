@@ -1,9 +1,12 @@
-// What needs no `storage format`: a standalone node, which makes its own cluster when it finds nothing, and
-// one that is told its cluster's id (dohle.cluster.id), as an operator does. With dohle.initial.controllers
-// the nodes that it names begin a quorum whose voters may change (KIP-853), as with `--initial-controllers`;
-// others begin without voters, and find the quorum by controller.quorum.bootstrap.servers. It counts only
-// while nothing is formatted. A voter whose metadata directory is lost mustn't be given it again: it would
-// vote anew under the old directory id.
+// Formats empty log directories at startup, so that `storage format` is unnecessary in two cases. A
+// standalone node creates a new cluster. A node that has dohle.cluster.id, which the operator sets, formats
+// its directories for that cluster.
+//
+// dohle.initial.controllers works like `--initial-controllers`. The nodes that it lists form a dynamic quorum
+// (KIP-853). Other nodes start without a voter set, and find the quorum through
+// controller.quorum.bootstrap.servers. The setting only takes effect while no directory is formatted. It must
+// not be passed again to a voter that has lost its metadata directory, because that voter could then vote a
+// second time under its old directory id.
 #pragma once
 
 #include <string>
@@ -15,18 +18,22 @@
 
 namespace dohle {
 
-// Whether this node is the whole metadata quorum: it names no other voter and no other bootstrap server.
+// Returns whether this node is the whole metadata quorum, which means that it is a controller and its
+// configuration names no other voter or bootstrap server.
 bool IsQuorumOfOne(const server::BrokerConfig& config, const std::string& host_name);
 
-// Where the quorum reaches this node: its controller listeners, an empty host replaced by `host_name`; a
-// placeholder if it needs none. Nothing without the controller role.
+// Returns the advertised controller listeners of this node, with an empty host replaced by `host_name`.
+// Returns a placeholder for a controller without such listeners, and an empty list if the node is not a
+// controller.
 std::vector<server::ListenerConfig> ControllerEndpoints(const server::BrokerConfig& config,
                                                         const std::string& host_name);
 
-// Makes the log directories of a node that finds all of them unformatted: with dohle.cluster.id, or, if the
-// node is standalone, with a fresh id. With dohle.cluster.id it also makes new ones beside a metadata
-// directory that has that id. dohle.release.version says at which metadata.version a cluster begins. Does
-// nothing if all are formatted, with whatever id. kFailedPrecondition if they can't be made.
+// Formats the node's unformatted directories. If all of them are unformatted, it uses dohle.cluster.id, or a
+// new cluster id if the node is standalone. dohle.release.version selects the initial metadata.version. With
+// dohle.cluster.id, it also formats new log directories if the metadata directory already has that id.
+//
+// Does nothing if all directories are formatted, whatever their cluster id is. Returns kFailedPrecondition if
+// the directories may not be formatted automatically. This function blocks.
 Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, const std::string& host_name);
 
 }  // namespace dohle

@@ -32,7 +32,8 @@ class FirstFormatTest : public testing::Test {
     if (!loaded.ok()) return loaded.status();
     return FormatNewDirectories(env_, *loaded, "a");
   }
-  // A node of a quorum whose voters may change: "CLUSTER DIRECTORY", and whether it knows voters.
+  // Formats a node of a dynamic quorum. Returns "CLUSTER_ID DIRECTORY_ID", followed by " voters" if a voter
+  // set was written, or an error message.
   std::string FormatOne(int id, const std::string& directory, const std::string& initial,
                         const std::string& more_key = "", const std::string& more_value = "") {
     server::ConfigMap properties = {
@@ -56,7 +57,7 @@ class FirstFormatTest : public testing::Test {
         env_.file_system.Exists(env::JoinPath(first, "00000000000000000000-0000000000.checkpoint"));
     return written->cluster_id + " " + ToString(written->directory_id) + (voters ? " voters" : "");
   }
-  // "": it isn't formatted.
+  // Returns the directory's cluster id, or an empty string if it is not formatted.
   std::string IdOf(const std::string& directory) {
     const auto properties = storage::ReadMetaProperties(env_.file_system, directory);
     return properties.ok() ? properties->cluster_id : "";
@@ -74,7 +75,7 @@ TEST_F(FirstFormatTest, AStandaloneNodeChoosesAnIdUnlessItIsGivenOne) {
   EXPECT_EQ(IdOf("/c"), kId);
 }
 
-TEST_F(FirstFormatTest, AQuorumOfSeveralIsFormattedOnlyWithAnId) {
+TEST_F(FirstFormatTest, MultiNodeQuorumRequiresClusterId) {
   EXPECT_EQ(Format("", kThree).code(), StatusCode::kFailedPrecondition);
   EXPECT_EQ(IdOf("/a"), "");
   ASSERT_TRUE(Format(kId, kThree).ok());
@@ -83,7 +84,7 @@ TEST_F(FirstFormatTest, AQuorumOfSeveralIsFormattedOnlyWithAnId) {
   EXPECT_TRUE(Format("", kThree).ok());
 }
 
-TEST_F(FirstFormatTest, NothingWithAnotherIdIsTouched) {
+TEST_F(FirstFormatTest, LeavesDirectoriesOfAnotherClusterUnchanged) {
   ASSERT_TRUE(Format(kId, kThree, "/a").ok());
   EXPECT_TRUE(Format(kOtherId, kThree, "/a").ok());
   EXPECT_EQ(IdOf("/a"), kId);
@@ -91,7 +92,7 @@ TEST_F(FirstFormatTest, NothingWithAnotherIdIsTouched) {
   EXPECT_EQ(IdOf("/b"), "");
 }
 
-TEST_F(FirstFormatTest, ANewDirectoryIsMadeBesideTheMetadataButNotTheMetadataBesideOthers) {
+TEST_F(FirstFormatTest, AddsLogDirectoriesButNotMetadataDirectory) {
   ASSERT_TRUE(Format(kId, kThree, "/a").ok());
   EXPECT_EQ(Format("", kThree, "/a,/b").code(), StatusCode::kFailedPrecondition);
   ASSERT_TRUE(Format(kId, kThree, "/a,/b").ok());
@@ -100,14 +101,14 @@ TEST_F(FirstFormatTest, ANewDirectoryIsMadeBesideTheMetadataButNotTheMetadataBes
   EXPECT_EQ(IdOf("/c"), "");
 }
 
-TEST_F(FirstFormatTest, InitialControllersBeginAQuorumAndOthersFindIt) {
+TEST_F(FirstFormatTest, WritesVoterSetOnlyOnInitialControllers) {
   const std::string initial = std::string("0@a:9093:") + kDirectory + ",1@[::1]:9093:" + kOtherDirectory;
   EXPECT_EQ(FormatOne(0, "/a", initial), std::string(kId) + " " + kDirectory + " voters");
   EXPECT_EQ(FormatOne(1, "/b", initial), std::string(kId) + " " + kOtherDirectory + " voters");
   const std::string later = FormatOne(2, "/c", initial);
   EXPECT_TRUE(later.starts_with(std::string(kId) + " ") && !later.ends_with("voters")) << later;
   EXPECT_FALSE(FormatOne(3, "/d", "").ends_with("voters"));
-  // What is formatted stays as it is.
+  // A formatted directory is not changed.
   EXPECT_EQ(FormatOne(0, "/a", std::string("0@a:9093:") + kOtherDirectory),
             std::string(kId) + " " + kDirectory + " voters");
 }

@@ -19,7 +19,7 @@ StatusOr<int> ParseNumber(std::string_view text, std::string_view what, int most
   return MakeStatus(StatusCode::kInvalidArgument, "initial controllers: {} is no {}", text, what);
 }
 
-// "1@host:9093:directory-id"; the host may be an IPv6 address in brackets.
+// Parses "id@host:port:directory-id". The host may be an IPv6 address in brackets.
 StatusOr<raft::Voter> ParseVoter(std::string_view text, const std::string& listener) {
   const size_t at = text.find('@');
   const size_t last = text.rfind(':');

@@ -1,5 +1,5 @@
-// The voters that a metadata quorum begins with, as text (KIP-853): --initial-controllers of Kafka's storage
-// tool, dohle.initial.controllers in the configuration. Pure.
+// Parses the initial voters of a metadata quorum (KIP-853). The syntax is that of --initial-controllers in
+// Kafka's storage tool, which dohle.initial.controllers also uses. The function is pure.
 #pragma once
 
 #include <string>
@@ -11,8 +11,9 @@
 
 namespace dohle {
 
-// "1@host:9093:directory-id,…"; an IPv6 address stands in brackets. They are reached on `listener`.
-// kInvalidArgument, with a sentence, if it hasn't that form or names a node twice.
+// Parses a comma-separated list of "id@host:port:directory-id". An IPv6 address must be in brackets.
+// `listener` becomes the listener name of every endpoint. Returns kInvalidArgument if the text is malformed
+// or lists a node twice.
 StatusOr<std::vector<raft::Voter>> ParseInitialControllers(std::string_view text,
                                                            const std::string& listener);
 

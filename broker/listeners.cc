@@ -14,7 +14,7 @@ using server::ListenerRole;
 
 namespace {
 
-// Who shows no metrics counts no requests.
+// Returns null if metrics are disabled, so that requests are not counted.
 server::RequestMetricsTable* Counted(const server::LoadedConfig& config,
                                      server::RequestMetricsTable& requests) {
   return config.config.dohle.metrics_port < 0 ? nullptr : &requests;

@@ -1,7 +1,7 @@
-// The sockets of a node: controller listeners, which the quorum and brokers come to, and broker listeners,
-// which clients and other brokers come to, each kind with its own APIs.
+// Listeners owns the Kafka protocol sockets of a node. Controller listeners serve the other quorum members
+// and the brokers. Broker listeners serve clients and other brokers. Each kind has its own set of APIs.
 //
-// On the first executor.
+// The class is not thread-safe. It must be used on the first executor.
 #pragma once
 
 #include <memory>
@@ -20,13 +20,14 @@ namespace dohle {
 
 class Listeners {
  public:
-  // All outlive it. `host_name` stands for an empty host. Limits of connections are those that `config` has
-  // at the time, all else is as it was at the start.
+  // All reference arguments must outlive this object. `host_name` replaces an empty host. The connection
+  // limits follow dynamic changes of `config`, and all other settings keep their startup values.
   Listeners(env::Env& env, const server::LiveConfig& config, const server::ServerMetrics& metrics,
             server::RequestMetricsTable& requests, std::string host_name);
   ~Listeners();
 
-  // Listens; who connects waits until they are served. Nothing happens without such listeners.
+  // Bind the sockets. Clients that connect have to wait until the matching Serve method is called. The
+  // methods do nothing if the node has no listeners of that kind.
   Status BindControllers();
   Status BindBrokers();
   void ServeControllers(server::Services& services);
@@ -34,10 +35,11 @@ class Listeners {
   env::Task<void> StopControllers();
   env::Task<void> StopBrokers();
 
-  // As registrations carry them, with the ports that were bound.
+  // Return the advertised endpoints for the node's registration. Port 0 is replaced by the port that was
+  // bound.
   std::vector<metadata::ListenerEndpoint> ControllerEndpoints() const;
   std::vector<metadata::ListenerEndpoint> BrokerEndpoints() const;
-  // "PLAINTEXT://localhost:9092", as bound.
+  // Returns the bound listeners, such as "PLAINTEXT://localhost:9092".
   std::vector<std::string> Texts() const;
   std::vector<const server::KafkaServer*> servers() const;
 

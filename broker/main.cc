@@ -1,4 +1,4 @@
-// dohle-broker: the composition root.
+// The entry point of dohle-broker. It creates the real environment and runs the requested command.
 
 #include <cstdio>
 #include <string>
@@ -58,8 +58,8 @@ void SetUpLog(const server::DohleConfig& config) {
   if (config.log_level == "error") log::SetLevel(log::Level::kError);
 }
 
-// Starts on the first executor, while the main thread waits for the end of the process: a start may wait for
-// other nodes, and must not hold up who wants to end it.
+// Starts the broker on the first executor while the main thread waits for a termination signal. Startup may
+// wait for other nodes indefinitely, and must not prevent a shutdown.
 env::Task<void> StartOrEnd(Broker* broker, env::PosixEnv* posix, Status* outcome) {
   const int64_t began_ms = posix->env().clock.WallTimeMs();
   *outcome = co_await broker->Start();
@@ -85,7 +85,7 @@ env::Task<void> AwaitFile(std::string file, env::PosixEnv* posix) {
   posix->RequestTermination();
 }
 
-// 0 as well if it is told to end before.
+// Also returns 0 if a termination signal arrives before the file has content.
 int RunAwaitFile(const std::string& file) {
   env::PosixEnv posix({.event_loops = 1, .io_threads = 1});
   posix.Start();
@@ -98,7 +98,7 @@ int RunAwaitFile(const std::string& file) {
 int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
   posix.Start();
   const std::vector<std::string> log_dirs = StorageDirectories(config.config);
-  Status failure;  // read once no other thread runs
+  Status failure;  // It is only read after all other threads have stopped.
   Broker broker(posix.env(), std::move(config), env::LocalHostName(), [&](const Status& status) {
     failure = MakeStatus(status.code(), "this node can't go on, as its metadata log has failed: {}",
                          Message(status));
@@ -140,7 +140,7 @@ int Main(int argc, char** argv, char** variables) {
   if (line->command == CommandLine::Command::kAwaitFile) return RunAwaitFile(line->awaited_file);
   const bool serve = line->command == CommandLine::Command::kServe;
   if (!serve) log::SetProgramToStderr();
-  // The threads are counted before the configuration is known: reading it needs the file system only.
+  // The configuration determines the number of threads, so a minimal environment is used to read it.
   env::PosixEnv for_files({.event_loops = 1, .io_threads = 1, .own_process = false});
   if (line->command == CommandLine::Command::kStorageRandomUuid) {
     std::printf("%s\n", ToString(for_files.env().random.NextUuid()).c_str());

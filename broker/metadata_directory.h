@@ -18,8 +18,8 @@ std::vector<std::string> StorageDirectories(const server::BrokerConfig& config);
 
 struct MetadataDirectory {
   storage::MetaProperties properties;
-  std::unique_ptr<env::FileLock>
-      lock;  // Null if the directory is one of log.dirs, which have their own locks.
+  // The lock is null if the directory is one of log.dirs, which have their own locks.
+  std::unique_ptr<env::FileLock> lock;
 };
 
 // Reads the identity of the metadata directory and locks it if it is separate. This function blocks, and

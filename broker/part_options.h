@@ -1,4 +1,4 @@
-// From the configuration of a node to the options of its parts. Pure.
+// Pure functions that convert a node's configuration to the options of its components.
 #pragma once
 
 #include <cstdint>
@@ -19,24 +19,25 @@ namespace dohle {
 
 std::vector<metadata::ListenerEndpoint> ToEndpoints(const std::vector<server::ListenerConfig>& listeners);
 
-// Without what the environment, the directories and the metrics supply.
+// The caller must add the environment, the cluster id, the directory id and the metrics.
 metadata::MetadataLogOptions ToMetadataLogOptions(const server::BrokerConfig& config,
                                                   const std::vector<metadata::ListenerEndpoint>& endpoints);
-// Without cluster and incarnation.
+// The caller must add the cluster id and the incarnation id.
 controller::ControllerConfig ToControllerConfig(const server::BrokerConfig& config,
                                                 std::vector<metadata::ListenerEndpoint> endpoints);
 server::ControllerChannelOptions ToChannelOptions(const server::BrokerConfig& config);
 coordinator::GroupConfig ToGroupConfig(const server::BrokerConfig& config);
-// For so many executors.
+// `executors` is the number of executors, which is the minimum number of recovery threads.
 replica::ReplicaSetOptions ToReplicaSetOptions(const server::BrokerConfig& config, size_t executors);
-uint64_t CleanerMemoryBytes(const server::BrokerConfig& config);  // for one compaction
-// Without what the metadata, the registration and the replicas supply.
+// Returns the memory budget of one compaction.
+uint64_t CleanerMemoryBytes(const server::BrokerConfig& config);
+// The caller must add the callbacks that depend on the metadata, the registration and the replicas.
 replica::FetcherOptions ToFetcherOptions(const server::BrokerConfig& config);
 replica::MaintenanceOptions ToMaintenanceOptions(const server::BrokerConfig& config);
-// Without metrics and limits.
+// The caller must add the metrics and the limits.
 server::KafkaServerOptions ToServerOptions(const server::LoadedConfig& config,
                                            const std::vector<server::ListenerConfig>& listeners);
-// For a server of these listeners, as `config` has it now.
+// Returns the limits that the current `config` sets for a server with these listeners.
 server::ConnectionLimits ToConnectionLimits(const server::BrokerConfig& config,
                                             const std::vector<server::ListenerConfig>& listeners);
 

@@ -8,7 +8,7 @@ namespace {
 
 using ::testing::ElementsAre;
 
-TEST(PartOptions, LimitsOfConnectionsAreThoseOfNow) {
+TEST(PartOptions, ConnectionLimitsFollowCurrentConfig) {
   server::ConfigMap properties = {
       {"listeners", "PLAINTEXT://:9092,INTERNAL://:9094,CONTROLLER://:9093"},
       {"controller.listener.names", "CONTROLLER"},

@@ -12,7 +12,7 @@
 namespace dohle {
 namespace {
 
-// Who votes in the beginning, by the command line and the configuration.
+// Determines the initial voters from the command line and the configuration.
 Status ChooseVoters(const CommandLine& line, const server::BrokerConfig& config, const std::string& host_name,
                     metadata::FormatOptions* options) {
   if (!line.initial_controllers.empty()) {

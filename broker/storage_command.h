@@ -1,4 +1,4 @@
-// The commands `storage format` and `storage info`. What they find goes to standard output.
+// Implements the commands `storage format` and `storage info`, which print their results to standard output.
 #pragma once
 
 #include <string>
@@ -10,10 +10,10 @@
 
 namespace dohle {
 
-// `host_name` stands for an empty host in controller listeners.
+// Formats the node's directories. `host_name` replaces an empty host in the controller listeners.
 Status RunStorageFormat(env::Env& env, const CommandLine& line, const server::BrokerConfig& config,
                         const std::string& host_name);
-// An error if something is wrong with the directories.
+// Prints how the directories are formatted. Returns kFailedPrecondition if it finds a problem.
 Status RunStorageInfo(env::Env& env, const server::BrokerConfig& config);
 
 }  // namespace dohle

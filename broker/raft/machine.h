@@ -193,9 +193,9 @@ class Raft::Machine {
   // After a StepDown, this node starts no election before this time. That gives voters that can still write a
   // chance to become the leader.
   int64_t stands_again_ms_ = 0;
-  // True if this node must run for election although its own log says that it was removed from the voter set.
-  // Voters that lack the removal record need this node's vote, but cannot get it, because its log is ahead of
-  // theirs (Ongaro's dissertation, section 4.2.2).
+  // True if this node must run for election although its own log has removed it from the voter set. Voters
+  // that lack the removal record need this node's vote, but cannot get it, because its log is ahead of theirs
+  // (Ongaro's dissertation, section 4.2.2).
   bool asked_as_voter_ = false;
   std::optional<int64_t> leader_contact_ms_;  // The last time that this node led or heard from a leader.
   EpochLimit epoch_limit_;

@@ -7,7 +7,7 @@
 namespace dohle {
 namespace {
 
-// RFC 3720, appendix B.4.
+// The first two vectors come from RFC 3720, appendix B.4.
 TEST(Crc32cTest, KnownVectors) {
   EXPECT_EQ(Crc32c(std::string(32, '\0')), 0x8a9136aaU);
   EXPECT_EQ(Crc32c(std::string(32, '\xff')), 0x62a8ab43U);

@@ -179,6 +179,7 @@ class Registry {
   Counter AddCounter(std::string_view name, std::string_view help, Labels labels = {});
   // Registers a gauge. `read` is called on the scraping thread while the registry is locked, so it must be
   // fast and must not use the registry.
+  // Do not register the same series twice, because destroying either handle unregisters the callback.
   Gauge AddGauge(std::string_view name, std::string_view help, Labels labels, std::function<double()> read);
   // Registers a histogram. Recorded values are multiplied by `scale` on export. For example, 0.001 exports
   // recorded microseconds as milliseconds.

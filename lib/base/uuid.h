@@ -49,9 +49,10 @@ std::string ToString(const Uuid& id);
 using TopicId = Uuid;
 using DirectoryId = Uuid;
 
-inline constexpr TopicId kMetadataTopicId{0, 1};          // __cluster_metadata
-inline constexpr DirectoryId kUnassignedDirectory{0, 0};  // KIP-858
-inline constexpr DirectoryId kLostDirectory{0, 1};        // KIP-858
-inline constexpr DirectoryId kMigratingDirectory{0, 2};   // KIP-858
+inline constexpr TopicId kMetadataTopicId{0, 1};  // The id of the topic __cluster_metadata.
+// The reserved directory ids of KIP-858.
+inline constexpr DirectoryId kUnassignedDirectory{0, 0};
+inline constexpr DirectoryId kLostDirectory{0, 1};
+inline constexpr DirectoryId kMigratingDirectory{0, 2};
 
 }  // namespace dohle

@@ -40,7 +40,7 @@ TEST(TextTest, CopyOfABorrowerBorrows) {
 TEST(TextTest, MoveDoesNotCauseDoubleFree) {
   Text a = Text::Copy("first");
   Text b = std::move(a);
-  EXPECT_TRUE(a.empty());  // NOLINT: what a moved-from Text is, is the question
+  EXPECT_TRUE(a.empty());  // NOLINT: The test inspects the moved-from object on purpose.
   b = Text::Copy("second");
   const Text& same = b;
   b = same;

@@ -23,11 +23,12 @@ namespace {
 
 constexpr int8_t kTopicResource = 2;       // org.apache.kafka.common.config.ConfigResource.Type
 constexpr int8_t kDynamicTopicConfig = 1;  // DescribeConfigsResponse.ConfigSource
-constexpr size_t kConfigsOfRequest = 250;  // topics; each answers with all its keys, defaults too
+// The number of topics per request. It is small, because the response lists all keys of each topic.
+constexpr size_t kConfigsOfRequest = 250;
 
-constexpr VersionRange kMetadataVersions{10, 13};    // with topic ids
-constexpr VersionRange kCreateTopicsVersions{7, 7};  // with topic ids
-constexpr VersionRange kDeleteTopicsVersions{6, 6};  // by topic id
+constexpr VersionRange kMetadataVersions{10, 13};    // These versions return topic ids.
+constexpr VersionRange kCreateTopicsVersions{7, 7};  // This version returns topic ids.
+constexpr VersionRange kDeleteTopicsVersions{6, 6};  // This version accepts topic ids.
 
 Status NotAnswered() { return MakeStatus(StatusCode::kUnavailable, "the broker's answer leaves it out"); }
 
@@ -112,7 +113,7 @@ env::Task<std::vector<StatusOr<TopicDescription>>> Admin::DescribeTopics(std::ve
       const auto place = places.find(View(topic.name));
       if (place == places.end()) continue;
       const Status status = StatusFromKafka(topic.error_code);
-      // A topic without leaders for its partitions is there all the same.
+      // A topic exists even if the response has an error because its partitions have no leaders.
       if (status.ok() || !topic.partitions.empty()) {
         results[place->second] = Describe(topic);
       } else {

@@ -17,14 +17,14 @@ namespace dohle::kafka::client {
 namespace {
 
 constexpr size_t kGroupsOfRequest = 200;
-constexpr VersionRange kOffsetFetchVersions{8, 9};  // many groups at once, topics by name
+constexpr VersionRange kOffsetFetchVersions{8, 9};  // These versions take several groups and topic names.
 
 bool IsAboutCoordinator(const Status& status) {
   const std::optional<ErrorCode> error = KafkaError(status);
   return !error || *error == ErrorCode::kNotCoordinator || *error == ErrorCode::kCoordinatorNotAvailable;
 }
 
-// Where in the caller's list the groups of one coordinator stand, cut into requests.
+// The groups for one request to a coordinator, as indexes into the caller's list.
 struct GroupBatch {
   NodeId coordinator;
   std::vector<size_t> places;
@@ -46,7 +46,8 @@ std::vector<GroupBatch> BatchByCoordinator(const std::vector<StatusOr<NodeId>>& 
   return batches;
 }
 
-// Gives each group of a batch what it was answered: `Result` by group id.
+// Moves the results of a batch from `found` to `results`, or stores the request's error. Evicts the cached
+// coordinator of a group if the error suggests that the coordinator has moved.
 template <typename Result>
 void Settle(ClusterClient& client, const std::vector<std::string>& groups, const GroupBatch& batch,
             const Status& request, StringMap<Result>& found, std::vector<Result>& results) {
@@ -170,7 +171,7 @@ env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> Admin::FetchOffse
     for (const size_t place : batch.places) {
       auto& group = request.groups.emplace_back();
       group.group_id = groups[place];
-      group.topics.reset();  // all of them
+      group.topics.reset();  // Null requests all topics.
     }
     auto answer = co_await client_.Call<OffsetFetchResponse>(Route::Broker(batch.coordinator),
                                                              std::move(request), kOffsetFetchVersions);

@@ -105,7 +105,7 @@ env::Task<LogDirs> Admin::DescribeLogDirs() {
   }
   for (const BrokerAddress& broker : view->brokers) {
     DescribeLogDirsRequest request;
-    request.topics.reset();  // all of them
+    request.topics.reset();  // Null requests all topics.
     auto answer = co_await client_.Call<DescribeLogDirsResponse>(Route::Broker(broker.id), std::move(request),
                                                                  DescribeLogDirsRequest::kVersions);
     const Status status = answer.ok() ? StatusFromKafka(answer->message.error_code) : answer.status();

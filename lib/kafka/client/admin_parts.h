@@ -1,4 +1,4 @@
-// What admin.cc and cluster_admin.cc have in common. Inside of this folder only.
+// Private helpers that admin.cc and cluster_admin.cc share.
 #pragma once
 
 #include <cstdint>
@@ -9,9 +9,10 @@
 
 namespace dohle::kafka::client {
 
-inline constexpr int32_t kControllerTimeoutMs = 20'000;  // less than a connection waits for an answer
+// The timeout in requests to the controller. It is shorter than a connection's default request timeout.
+inline constexpr int32_t kControllerTimeoutMs = 20'000;
 
-// Empty for null.
+// Returns the text, or an empty view if it is null.
 inline std::string_view View(const std::optional<Text>& text) {
   return text ? text->view() : std::string_view();
 }

@@ -64,7 +64,7 @@ class AdminTest : public testing::Test {
   std::unique_ptr<Admin> admin_;
 };
 
-TEST_F(AdminTest, CreatesInBatchesThatAControllerTakes) {
+TEST_F(AdminTest, SplitsTopicCreationToFitControllerLimit) {
   std::vector<size_t> sizes;
   broker_->On<CreateTopicsRequest, CreateTopicsResponse>([&](const CreateTopicsRequest& request, int16_t) {
     sizes.push_back(request.topics.size());
@@ -78,7 +78,7 @@ TEST_F(AdminTest, CreatesInBatchesThatAControllerTakes) {
         result.error_message = Text("Topic 't7' already exists.");
       }
     }
-    // An answer that leaves one out.
+    // The first response omits one topic.
     if (sizes.size() == 1) response.topics.pop_back();
     return std::optional(response);
   });
@@ -94,7 +94,7 @@ TEST_F(AdminTest, CreatesInBatchesThatAControllerTakes) {
   EXPECT_EQ(results[726].status().code(), StatusCode::kUnavailable);
 }
 
-TEST_F(AdminTest, AnAssignmentTakesThePlaceOfNumbers) {
+TEST_F(AdminTest, AssignmentOverridesPartitionAndReplicaCounts) {
   std::vector<std::vector<int32_t>> asked;
   broker_->On<CreateTopicsRequest, CreateTopicsResponse>([&](const CreateTopicsRequest& request, int16_t) {
     const auto& topic = request.topics.at(0);
@@ -113,7 +113,7 @@ TEST_F(AdminTest, AnAssignmentTakesThePlaceOfNumbers) {
   EXPECT_EQ(asked, (std::vector<std::vector<int32_t>>{{-1, -1}, {0, 3, 1}, {1, 2, 3}}));
 }
 
-TEST_F(AdminTest, APreferredReplicaThatCantLeadIsNoFailure) {
+TEST_F(AdminTest, UnavailablePreferredReplicaIsNotAnError) {
   int16_t error = 0;
   broker_->On<ElectLeadersRequest, ElectLeadersResponse>([&](const ElectLeadersRequest&, int16_t) {
     ElectLeadersResponse response;
@@ -130,7 +130,7 @@ TEST_F(AdminTest, APreferredReplicaThatCantLeadIsNoFailure) {
   EXPECT_FALSE(Run(admin.ElectPreferredLeaders({{"t", 0}})).ok());
 }
 
-TEST_F(AdminTest, AFailedRequestFailsAllBehindIt) {
+TEST_F(AdminTest, FailedRequestFailsAllRemainingItems) {
   int requests = 0;
   broker_->On<CreateTopicsRequest, CreateTopicsResponse>(
       [&](const CreateTopicsRequest& request, int16_t) -> std::optional<CreateTopicsResponse> {
@@ -149,7 +149,7 @@ TEST_F(AdminTest, AFailedRequestFailsAllBehindIt) {
   EXPECT_EQ(results[2999].status().code(), StatusCode::kDeadlineExceeded);
 }
 
-TEST_F(AdminTest, OnlyWhatWasSetForTheTopicItselfIsItsConfig) {
+TEST_F(AdminTest, DescribeTopicConfigsReturnsOnlyTopicOverrides) {
   broker_->On<DescribeConfigsRequest, DescribeConfigsResponse>([](const DescribeConfigsRequest& request,
                                                                   int16_t) {
     DescribeConfigsResponse response;
@@ -172,7 +172,7 @@ TEST_F(AdminTest, OnlyWhatWasSetForTheTopicItselfIsItsConfig) {
   EXPECT_EQ(*results[0], (TopicConfigs{{"retention.ms", "12"}}));
 }
 
-TEST_F(AdminTest, ABrokerThatCameAMomentAgoIsAskedToo) {
+TEST_F(AdminTest, QueriesNewlyAddedBrokers) {
   int brokers = 1;
   broker_->On<MetadataRequest, MetadataResponse>([&](const MetadataRequest&, int16_t) {
     MetadataResponse response;
@@ -200,7 +200,7 @@ TEST_F(AdminTest, ABrokerThatCameAMomentAgoIsAskedToo) {
   }
 }
 
-TEST_F(AdminTest, NobodyThereFailsEachItem) {
+TEST_F(AdminTest, UnreachableClusterFailsEveryItem) {
   server_.Crash(env::SimNode::Death::kProcess);
   std::vector<std::string> names = {"a", "b"};
   for (const auto& result : Run(admin_->DescribeTopics(names))) {

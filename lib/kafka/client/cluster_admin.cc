@@ -55,14 +55,14 @@ std::vector<QuorumReplica> QuorumReplicas(
   return replicas;
 }
 
-// `status`, or OK if it is one of the errors that say that it is so already or needn't be.
+// Returns OK if `status` is one of the Kafka errors in `fine`, and `status` otherwise.
 template <typename... Codes>
 Status Unless(const Status& status, Codes... fine) {
   const std::optional<ErrorCode> error = KafkaError(status);
   return ((error == fine) || ...) ? OkStatus() : status;
 }
 
-// Says what was refused, and keeps the error.
+// Stores `status` in `first` unless that already holds an error.
 void KeepFirst(const Status& status, Status* first) {
   if (first->ok() && !status.ok()) *first = status;
 }
@@ -217,7 +217,7 @@ env::Task<Status> ClusterAdmin::AlterReassignments(std::vector<Reassignment> rea
   for (const Slice slice : CutByCount(reassignments.size())) {
     AlterPartitionReassignmentsRequest request;
     request.timeout_ms = kControllerTimeoutMs;
-    std::map<std::string_view, size_t> topics;  // place in request.topics
+    std::map<std::string_view, size_t> topics;  // The index of each topic in request.topics.
     for (size_t i = slice.begin; i < slice.end; ++i) {
       const auto [topic, fresh] = topics.try_emplace(reassignments[i].topic, request.topics.size());
       if (fresh) request.topics.emplace_back().name = reassignments[i].topic;
@@ -254,7 +254,7 @@ env::Task<Status> ClusterAdmin::ElectPreferredLeaders(
     if (fresh) request.topic_partitions->emplace_back().topic = name;
     (*request.topic_partitions)[topic->second].partitions.push_back(index);
   }
-  const VersionRange versions{1, 2};  // with the type
+  const VersionRange versions{1, 2};  // These versions have the election type.
   auto answer =
       co_await client_.Call<ElectLeadersResponse>(Route::Controller(), std::move(request), versions);
   if (!answer.ok()) co_return answer.status();
@@ -270,7 +270,7 @@ env::Task<Status> ClusterAdmin::ElectPreferredLeaders(
 }
 
 env::Task<Status> ClusterAdmin::AlterConfigs(std::vector<ConfigChange> changes) {
-  // A broker's own settings are that broker's to check; all others take what isn't theirs for a mistake.
+  // Only a broker itself can validate its own settings. Other brokers reject a request that names it.
   std::map<NodeId, std::vector<ConfigChange>> parts;
   for (ConfigChange& change : changes) {
     int32_t id = kNoNode.value();
@@ -364,7 +364,7 @@ env::Task<Status> ClusterAdmin::UpdateFeature(std::string feature, int16_t level
   update.upgrade_type = kUpgrade;
   request.validate_only = true;
   const Status as_upgrade = co_await SendFeatures(request);
-  // An upgrade to less than there is is refused; only then it is asked as what it is.
+  // The controller rejects an upgrade to a lower level, so try the change as a downgrade.
   if (KafkaError(as_upgrade) == ErrorCode::kInvalidUpdateVersion) {
     request.feature_updates.front().upgrade_type = kSafeDowngrade;
     const Status as_downgrade = co_await SendFeatures(request);
@@ -377,7 +377,7 @@ env::Task<Status> ClusterAdmin::UpdateFeature(std::string feature, int16_t level
 }
 
 env::Task<Status> ClusterAdmin::SendFeatures(UpdateFeaturesRequest request) {
-  const VersionRange versions{1, 2};  // with the type, and with validation
+  const VersionRange versions{1, 2};  // These versions have upgrade_type and validate_only.
   auto answer =
       co_await client_.Call<UpdateFeaturesResponse>(Route::Controller(), std::move(request), versions);
   if (!answer.ok()) co_return answer.status();
@@ -392,7 +392,7 @@ env::Task<StatusOr<std::vector<FeatureDescription>>> ClusterAdmin::DescribeFeatu
   ApiVersionsRequest request;
   request.client_software_name = "dohle";
   request.client_software_version = "1";
-  // Before version 4 brokers leave out features whose lowest level is 0 (KAFKA-17011).
+  // Before version 4, brokers omit features whose minimum level is 0 (KAFKA-17011).
   const VersionRange versions{3, 4};
   auto answer = co_await client_.Call<ApiVersionsResponse>(Route::Any(), std::move(request), versions);
   if (!answer.ok()) co_return answer.status();

@@ -1,8 +1,9 @@
-// What an administrator asks of the cluster itself rather than of topics (admin.h): its brokers, its metadata
-// quorum, where replicas stand and are moved to, dynamic configs of brokers, feature levels.
+// ClusterAdmin provides the admin operations for the cluster itself: brokers, the metadata quorum, partition
+// reassignments, dynamic configuration and feature levels. admin.h has the operations for topics and groups.
 //
-// Errors of Kafka's are statuses with Kafka's name and words (kafka_status.h). Kafka 3.0 and later; what an
-// older broker doesn't know is kUnimplemented. On the executor of its ClusterClient.
+// It works with Kafka 3.0 and later. An operation that the broker is too old to support returns
+// kUnimplemented. Kafka errors are converted to statuses as kafka_status.h describes. The class is not
+// thread-safe, and must be used on the executor of its ClusterClient.
 #pragma once
 
 #include <cstdint>
@@ -25,19 +26,19 @@ namespace dohle::kafka::client {
 
 struct BrokerDescription {
   NodeId id = kNoNode;
-  std::string rack;     // "" = none
-  bool fenced = false;  // always false before Kafka 4.0, which doesn't tell of fenced ones
+  std::string rack;     // Empty if the broker has no rack.
+  bool fenced = false;  // Always false before Kafka 4.0, which does not list fenced brokers.
 };
 struct ClusterDescription {
   std::string cluster_id;
-  std::vector<BrokerDescription> brokers;  // by id, ascending
+  std::vector<BrokerDescription> brokers;  // Sorted by id.
 };
 
 struct QuorumReplica {
   NodeId id = kNoNode;
-  DirectoryId directory;  // zero in a static quorum, and before Kafka 3.9
+  DirectoryId directory;  // Zero in a static quorum and before Kafka 3.9.
   int64_t log_end_offset = -1;
-  int64_t last_caught_up_ms = -1;  // wall clock of the leader
+  int64_t last_caught_up_ms = -1;  // A time on the leader's wall clock.
 };
 struct QuorumDescription {
   NodeId leader = kNoNode;
@@ -54,16 +55,18 @@ struct OngoingReassignment {
 struct Reassignment {
   std::string topic;
   int32_t partition = 0;
-  std::vector<NodeId> replicas;  // empty: what is under way is cancelled
+  std::vector<NodeId> replicas;  // The target replicas. An empty list cancels the reassignment in progress.
 };
 
 struct ConfigChange {
   enum class Kind : int8_t { kTopic = 2, kBroker = 4 };  // ConfigResource.Type
   Kind kind = Kind::kBroker;
-  std::string name;  // a topic, a broker's id, "" for the default of all brokers
+  // A topic name, a broker id, or an empty string for the cluster-wide broker default.
+  std::string name;
   std::string key;
-  std::optional<std::string> value;  // none: back to the default
-  // Of a node that clients don't reach: asked of any broker. Only Dohle's take that, for restart permits.
+  std::optional<std::string> value;  // nullopt resets the key to its default.
+  // If true, a change for one node takes the controller route instead of being sent to that node, which
+  // clients may be unable to reach. Only Dohle accepts this, and only for restart permits.
   bool handed_on = false;
 };
 
@@ -75,51 +78,55 @@ struct VoterEndpoint {
 };
 
 struct FeatureDescription {
-  std::string name;           // "metadata.version"
-  int16_t finalized = 0;      // what the cluster does; 0 = off
-  int16_t max_supported = 0;  // what the broker that answered can do
+  std::string name;           // For example, "metadata.version".
+  int16_t finalized = 0;      // The level that is in effect in the cluster, or 0 if it is disabled.
+  int16_t max_supported = 0;  // The highest level that the responding broker supports.
 };
 
 class ClusterAdmin {
  public:
-  // `client` outlives it, and it outlives its calls.
+  // `client` must outlive this object, and this object must outlive all calls in progress.
   explicit ClusterAdmin(ClusterClient& client) : client_(client) {}
 
   env::Task<StatusOr<ClusterDescription>> DescribeCluster();
   env::Task<StatusOr<QuorumDescription>> DescribeQuorum();
   env::Task<StatusOr<std::vector<OngoingReassignment>>> ListReassignments();
-  // Values of one config of many topics, wherever they are set; in the order of `topics`.
+  // Returns the effective value of `key` for each topic, including defaults, in the order of `topics`.
   env::Task<std::vector<StatusOr<std::string>>> DescribeTopicConfig(std::vector<std::string> topics,
                                                                     std::string key);
 
-  // By name (KIP-584); what any broker tells.
+  // Returns the features (KIP-584) as an arbitrary broker reports them, sorted by name.
   env::Task<StatusOr<std::vector<FeatureDescription>>> DescribeFeatures();
 
-  // What was set dynamically for all brokers, by key; without what is secret.
+  // Returns the dynamic cluster-wide broker defaults by key. Sensitive values are omitted.
   env::Task<StatusOr<std::map<std::string, std::string>>> DescribeBrokerDefaults();
   // Returns the values of `keys` that are in effect on `broker`, wherever they are set. Keys without a value
   // are omitted. The request goes to that broker, so its advertised address must be reachable.
   env::Task<StatusOr<std::map<std::string, std::string>>> DescribeBrokerValues(NodeId broker,
                                                                                std::vector<std::string> keys);
 
-  // The first refusal; the others may have been done. To cancel what isn't under way is no failure.
+  // Starts or cancels reassignments, and returns the first error. The other reassignments may have been
+  // applied anyway. Cancelling a reassignment that is not in progress is not an error.
   env::Task<Status> AlterReassignments(std::vector<Reassignment> reassignments);
-  // Empty: of all partitions. What is led by its preferred replica already is no failure, nor where that
-  // can't lead at the moment: another one leads on.
+  // Moves the leadership of `partitions` to their preferred replicas. An empty list means all partitions. It
+  // is not an error if the preferred replica is already the leader, or is unavailable so that the current
+  // leader stays.
   env::Task<Status> ElectPreferredLeaders(std::vector<std::pair<std::string, int32_t>> partitions);
-  // The first refusal; each resource is changed as a whole or not at all.
+  // Applies the changes and returns the first error. The changes to each topic or broker are atomic.
   env::Task<Status> AlterConfigs(std::vector<ConfigChange> changes);
-  // A voter that is one already, one that is none: no failure.
+  // Adds a voter to the metadata quorum (KIP-853). Succeeds if a voter with this node id already exists.
   env::Task<Status> AddVoter(VoterEndpoint voter);
+  // Removes a voter from the metadata quorum. Succeeds if there is no such voter.
   env::Task<Status> RemoveVoter(NodeId id, DirectoryId directory);
-  // One that isn't registered: no failure.
+  // Removes a broker's registration. Succeeds if the broker is not registered.
   env::Task<Status> UnregisterBroker(NodeId id);
-  // Up, or down as far as that loses nothing; validated first. A refusal says what is against the way up.
+  // Upgrades a feature to `level`, or downgrades it if that loses no metadata. The change is validated first.
+  // If it is valid in neither direction, the error for the upgrade is returned.
   env::Task<Status> UpdateFeature(std::string feature, int16_t level);
 
  private:
   env::Task<Status> SendFeatures(UpdateFeaturesRequest request);
-  // Of one broker, or with kNoNode of topics and of all brokers.
+  // Sends the changes to `broker`, or over the controller route if `broker` is kNoNode.
   env::Task<Status> AlterConfigsOf(NodeId broker, std::vector<ConfigChange> changes);
 
   ClusterClient& client_;

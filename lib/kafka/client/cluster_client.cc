@@ -20,8 +20,8 @@ namespace {
 
 using Signal = std::shared_ptr<env::OneShot<bool>>;
 
-constexpr VersionRange kFindCoordinatorVersions{4, 6};  // many groups at once
-constexpr VersionRange kViewVersions{4, 13};            // can forbid the creation of topics
+constexpr VersionRange kFindCoordinatorVersions{4, 6};  // These versions accept several groups.
+constexpr VersionRange kViewVersions{4, 13};            // These versions can disable topic creation.
 constexpr size_t kGroupsOfRequest = 1000;
 
 StatusOr<env::Endpoint> ParseEndpoint(std::string_view part) {
@@ -62,14 +62,14 @@ StatusOr<std::vector<env::Endpoint>> ParseBootstrapServers(std::string_view text
   return endpoints;
 }
 
-// One broker, as reached under one address.
+// The connection state for one broker address.
 struct ClusterClient::Link {
   env::Endpoint endpoint;
   std::shared_ptr<BrokerConnection> connection;
-  std::map<int16_t, VersionRange> versions;  // by API key, as the broker said on this connection
+  std::map<int16_t, VersionRange> versions;  // The broker's supported versions, by API key.
   bool connecting = false;
   std::vector<Signal> waiting_for_connection;
-  Status failure;  // of the last attempt to connect
+  Status failure;  // The result of the last connection attempt.
   int failures = 0;
   env::MonotonicTime retry_at;
   size_t in_flight = 0;
@@ -81,7 +81,7 @@ struct ClusterClient::Link {
       --in_flight;
       return;
     }
-    const Signal next = std::move(waiting_for_turn.front());  // takes the turn over
+    const Signal next = std::move(waiting_for_turn.front());  // This waiter inherits the slot.
     waiting_for_turn.pop_front();
     next->Set(true);
   }
@@ -153,7 +153,7 @@ env::Task<StatusOr<ClusterClient::Slot>> ClusterClient::Reserve(Route route, Api
       const Signal turn = link->waiting_for_turn.emplace_back(std::make_shared<env::OneShot<bool>>());
       co_await turn->WaitForever();
     }
-    // Made first: whatever comes, the turn is given back.
+    // The Slot releases the in-flight count however the call ends.
     Slot slot(link, link->connection, *version);
     preferred_ = link;
     co_return slot;
@@ -240,7 +240,7 @@ env::Task<Status> ClusterClient::Connect(std::shared_ptr<Link> link) {
         options_.first_pause * (int64_t{1} << std::min(link->failures, kMostDoublings));
     link->retry_at = executor_.clock().Now() + std::min(pause, options_.longest_pause);
     ++link->failures;
-    view_stale_at_ = env::MonotonicTime();  // it may have another address by now
+    view_stale_at_ = env::MonotonicTime();  // The broker's address may have changed.
     if (preferred_ == link) preferred_ = nullptr;
   }
   for (const Signal& waiter : std::exchange(link->waiting_for_connection, {})) waiter->Set(true);
@@ -274,7 +274,7 @@ env::Task<Status> ClusterClient::Negotiate(std::shared_ptr<Link> link) {
 }
 
 env::Task<StatusOr<ClusterView>> ClusterClient::RefreshView() {
-  MetadataRequest request;  // of no topic
+  MetadataRequest request;  // An empty topic list requests only the brokers.
   request.allow_auto_topic_creation = false;
   auto answer = co_await Call<MetadataResponse>(Route::Any(), std::move(request), kViewVersions);
   if (!answer.ok()) co_return answer.status();
@@ -306,7 +306,7 @@ env::Task<std::vector<StatusOr<NodeId>>> ClusterClient::FindCoordinators(std::ve
     const auto it = coordinators_.find(std::string_view(group));
     found.push_back(it == coordinators_.end() ? StatusOr<NodeId>(asked) : it->second);
   }
-  // A failure is told, and asked again the next time.
+  // Errors are returned but not cached, so the next call asks again.
   for (const std::string& group : groups) {
     const auto it = coordinators_.find(std::string_view(group));
     if (it != coordinators_.end() && !it->second.ok()) coordinators_.erase(it);

@@ -1,15 +1,16 @@
-// A client of a whole Kafka cluster: knows its brokers, keeps a connection to each that it needs, negotiates
-// versions on it, and brings every request where it belongs.
+// ClusterClient sends requests to a Kafka cluster. It discovers the brokers, keeps one connection to each
+// broker that it needs, negotiates API versions, and routes every request to the right broker.
 //
 //   ClusterClient cluster(env.transport, executor, *ParseBootstrapServers("a:9092,b:9092"), options);
 //   MetadataRequest request;
-//   auto answer = co_await cluster.Call<MetadataResponse>(Route::Any(), std::move(request), {10, 13});
+//   auto response = co_await cluster.Call<MetadataResponse>(Route::Any(), std::move(request), {10, 13});
 //
-// A connection is opened when it is needed, and opened again when it is lost; while a broker can't be
-// reached, attempts are spaced by a growing pause, and calls meanwhile fail at once with what the last
-// attempt said. Requests are never sent twice: who asked knows whether that would do harm. Plaintext only.
+// Connections are opened on demand and reopened after a failure, with exponential backoff. During the
+// backoff, calls to that broker fail immediately with the error of the last attempt. Requests are never
+// retried, because only the caller knows whether that is safe. Only plaintext connections are supported.
 //
-// All on one executor. It outlives its calls: Close() makes those that are under way end soon.
+// The class is not thread-safe, and must be used on one executor. It must outlive all calls in progress.
+// Close() makes those calls finish soon.
 #pragma once
 
 #include <cstdint>
@@ -30,23 +31,27 @@
 
 namespace dohle::kafka::client {
 
-// "host:port,[::1]:port": at least one. kInvalidArgument with the part that is wrong.
+// Parses a non-empty list such as "host:port,[::1]:port". Returns kInvalidArgument, which names the bad
+// entry.
 StatusOr<std::vector<env::Endpoint>> ParseBootstrapServers(std::string_view text);
 
 struct ClusterClientOptions {
   ConnectionOptions connection;
-  size_t max_in_flight = 5;  // requests on one connection; more wait for their turn
+  // The maximum number of requests in flight on one connection. Further requests wait.
+  size_t max_in_flight = 5;
+  // The initial and the maximum backoff between connection attempts.
   absl::Duration first_pause = absl::Milliseconds(100);
   absl::Duration longest_pause = absl::Seconds(5);
-  absl::Duration metadata_max_age = absl::Minutes(1);  // of what is known of the brokers
+  absl::Duration metadata_max_age = absl::Minutes(1);  // How long the list of brokers is cached.
 };
 
-// Who is to answer.
+// Selects the broker that receives a request.
 struct Route {
   enum class Kind { kAny, kController, kBroker, kCoordinator };
 
   static Route Any() { return {}; }
-  // Under KRaft every broker hands on what is the controller's: if that one can't be reached, any other does.
+  // Prefers the broker that the metadata names as the controller, and falls back to any other broker. With
+  // KRaft, every broker forwards such requests to the active controller.
   static Route Controller() { return {.kind = Kind::kController}; }
   static Route Broker(NodeId id) { return {.kind = Kind::kBroker, .broker = id}; }
   static Route Coordinator(std::string group) {
@@ -70,36 +75,40 @@ struct ClusterView {
 
 class ClusterClient {
  public:
-  // Both outlive it. `bootstrap` isn't empty.
+  // `transport` and `executor` must outlive this object. `bootstrap` must not be empty.
   ClusterClient(env::Transport& transport, env::Executor& executor, std::vector<env::Endpoint> bootstrap,
                 ClusterClientOptions options);
   ~ClusterClient();
   ClusterClient(const ClusterClient&) = delete;
 
-  // In the highest version in `versions` that both ends speak. kUnavailable, kDeadlineExceeded: nobody could
-  // be asked, or what was asked may or may not have been done; kUnimplemented: no such version; kCancelled:
-  // Close was called; kInvalidArgument: the answer is malformed.
+  // Sends `request` in the highest version within `versions` that both sides support, and returns the
+  // response. The caller must check the error codes in the response. The errors of this method are:
+  //   kUnavailable, kDeadlineExceeded  No broker was reachable, or the request's outcome is unknown.
+  //   kUnimplemented                   The broker supports none of `versions`.
+  //   kCancelled                       Close() was called before this call.
+  //   kInvalidArgument                 The response is malformed.
   template <typename Response, typename Request>
   env::Task<StatusOr<Answer<Response>>> Call(Route route, Request request, VersionRange versions) {
     return AwaitResponse<Response>(CallRaw(std::move(route), AnyRequest(std::move(request)), versions));
   }
 
-  // Asks for brokers and controller anew.
+  // Fetches the current list of brokers and the controller.
   env::Task<StatusOr<ClusterView>> RefreshView();
-  // As known, or asked for if that is too long ago.
+  // Returns the cached list of brokers, and refreshes it first if it is stale.
   env::Task<StatusOr<ClusterView>> View();
 
-  // Each group's coordinator, in the order of `groups`; asked for once and remembered.
+  // Returns the coordinator of each group, in the order of `groups`. Successful lookups are cached.
   env::Task<std::vector<StatusOr<NodeId>>> FindCoordinators(std::vector<std::string> groups);
-  // The coordinator said that it isn't it, or can't be reached.
+  // Evicts a group's cached coordinator. Call it when that broker is unreachable or is no longer the
+  // coordinator.
   void ForgetCoordinator(std::string_view group);
 
-  // Calls fail from now on. Idempotent.
+  // Closes all connections. Calls in progress and all later calls fail. Safe to call more than once.
   void Close();
 
  private:
   struct Link;
-  // A turn on a connection; gives it back when it ends.
+  // The permission to have one request in flight on a connection. The destructor releases it.
   struct Slot {
     Slot(std::shared_ptr<Link> from, std::shared_ptr<BrokerConnection> on, int16_t in_version);
     Slot(Slot&&) noexcept = default;
@@ -114,7 +123,7 @@ class ClusterClient {
   static VersionRange Intersect(VersionRange a, VersionRange b);
   env::Task<StatusOr<RawResponse>> CallRaw(Route route, AnyRequest request, VersionRange versions);
   env::Task<StatusOr<Slot>> Reserve(Route route, ApiKey key, VersionRange versions);
-  // Those that may answer, the preferred first.
+  // Returns the brokers that can serve `route`, in order of preference.
   env::Task<StatusOr<Links>> Candidates(Route route);
   Links Everybody();
   StatusOr<Links> LinksOfBroker(NodeId id);
@@ -128,8 +137,8 @@ class ClusterClient {
   env::Executor& executor_;
   const std::vector<env::Endpoint> bootstrap_;
   const ClusterClientOptions options_;
-  std::map<std::string, std::shared_ptr<Link>> links_;  // by "host:port"
-  std::shared_ptr<Link> preferred_;                     // who answered last
+  std::map<std::string, std::shared_ptr<Link>> links_;  // The key is "host:port".
+  std::shared_ptr<Link> preferred_;                     // The broker that was used most recently.
   ClusterView view_;
   env::MonotonicTime view_stale_at_;
   StringMap<StatusOr<NodeId>> coordinators_;

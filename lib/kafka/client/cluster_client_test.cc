@@ -20,7 +20,7 @@ namespace {
 
 using Result = std::optional<StatusOr<int>>;
 
-TEST(ParseBootstrapServersTest, TakesWhatKafkaTakes) {
+TEST(ParseBootstrapServersTest, AcceptsKafkaSyntax) {
   const auto parsed = ParseBootstrapServers("a:1, b.c:9092,[::1]:2,");
   ASSERT_TRUE(parsed.ok()) << parsed.status();
   std::vector<std::string> texts;
@@ -31,7 +31,7 @@ TEST(ParseBootstrapServersTest, TakesWhatKafkaTakes) {
   }
 }
 
-TEST(KafkaStatusTest, CarriesKafkasErrorAndWords) {
+TEST(KafkaStatusTest, CarriesKafkaErrorCodeAndMessage) {
   EXPECT_TRUE(StatusFromKafka(0).ok());
   const Status status = StatusFromKafka(37, "Topic already has 3 partitions.");
   EXPECT_EQ(status.code(), StatusCode::kInvalidArgument);
@@ -41,8 +41,8 @@ TEST(KafkaStatusTest, CarriesKafkasErrorAndWords) {
   EXPECT_EQ(StatusFromKafka(16).code(), StatusCode::kUnavailable);
 }
 
-// Two brokers, of which the second is the controller and coordinates all groups. Each answers a Heartbeat
-// with its id as the error.
+// Two brokers, of which the second is the controller and the coordinator of all groups. Each broker responds
+// to a Heartbeat with its own id as the error code.
 class ClusterClientTest : public testing::Test {
  protected:
   ClusterClientTest() {
@@ -120,7 +120,7 @@ class ClusterClientTest : public testing::Test {
   std::unique_ptr<ClusterClient> client_;
 };
 
-TEST_F(ClusterClientTest, BringsRequestsWhereTheyBelong) {
+TEST_F(ClusterClientTest, RoutesRequestsToCorrectBroker) {
   EXPECT_EQ(*Ask(Route::Controller()), 1);
   EXPECT_EQ(*Ask(Route::Broker(NodeId(0))), 0);
   EXPECT_EQ(*Ask(Route::Coordinator("g")), 1);
@@ -131,7 +131,7 @@ TEST_F(ClusterClientTest, BringsRequestsWhereTheyBelong) {
   EXPECT_EQ(brokers_[1]->connections, 1);
 }
 
-TEST_F(ClusterClientTest, SpeaksTheHighestVersionThatBothKnow) {
+TEST_F(ClusterClientTest, UsesHighestCommonVersion) {
   brokers_[0]->On<HeartbeatRequest, HeartbeatResponse>(
       [](const HeartbeatRequest&, int16_t) { return std::optional(HeartbeatResponse()); }, {0, 2});
   ASSERT_TRUE(Ask(Route::Broker(NodeId(0))).ok());
@@ -144,7 +144,7 @@ TEST_F(ClusterClientTest, SpeaksTheHighestVersionThatBothKnow) {
   EXPECT_EQ(versions, (std::vector<int16_t>{2, 1}));
 }
 
-TEST_F(ClusterClientTest, BoundsWhatIsUnderWayOnAConnection) {
+TEST_F(ClusterClientTest, LimitsRequestsInFlightPerConnection) {
   brokers_[1]->delay = absl::Milliseconds(10);
   std::array<Result, 20> results;
   for (Result& result : results) {
@@ -160,7 +160,7 @@ TEST_F(ClusterClientTest, BoundsWhatIsUnderWayOnAConnection) {
   EXPECT_EQ(brokers_[1]->connections, 1);
 }
 
-TEST_F(ClusterClientTest, GoesToAnotherBrokerWhenOneIsGone) {
+TEST_F(ClusterClientTest, FailsOverToAnotherBroker) {
   EXPECT_TRUE(Ask(Route::Any()).ok());
   StopBroker(1);
   EXPECT_EQ(Ask(Route::Broker(NodeId(1))).status().code(), StatusCode::kUnavailable);
@@ -168,7 +168,7 @@ TEST_F(ClusterClientTest, GoesToAnotherBrokerWhenOneIsGone) {
   EXPECT_EQ(*Ask(Route::Controller()), 0) << "any broker hands on what is the controller's";
 }
 
-TEST_F(ClusterClientTest, ConnectsAgainAfterAPause) {
+TEST_F(ClusterClientTest, ReconnectsAfterBackoff) {
   EXPECT_EQ(*Ask(Route::Broker(NodeId(1))), 1);
   StopBroker(1);
   int failures = 0;
@@ -184,7 +184,7 @@ TEST_F(ClusterClientTest, ConnectsAgainAfterAPause) {
   EXPECT_EQ(*Ask(Route::Broker(NodeId(1))), 1);
 }
 
-TEST_F(ClusterClientTest, ALostConnectionIsMadeAgain) {
+TEST_F(ClusterClientTest, ReopensLostConnection) {
   EXPECT_EQ(*Ask(Route::Broker(NodeId(1))), 1);
   world_.network().ResetConnections("client", "broker-1");
   world_.RunFor(absl::Milliseconds(10));
@@ -192,7 +192,7 @@ TEST_F(ClusterClientTest, ALostConnectionIsMadeAgain) {
   EXPECT_EQ(brokers_[1]->connections, 2);
 }
 
-TEST_F(ClusterClientTest, CloseEndsWhatIsUnderWay) {
+TEST_F(ClusterClientTest, CloseFailsCallsInProgress) {
   brokers_[1]->delay = absl::Hours(1);
   brokers_[0]->delay = absl::Hours(1);
   std::array<Result, 5> results;

@@ -12,12 +12,13 @@
 namespace dohle::kafka::client {
 namespace {
 
-// Shared by all connections of a thread: a read is always followed by its copy out, with nothing in between.
+// All connections of a thread share this buffer. That is safe because the data is copied out after each read
+// without a suspension in between.
 thread_local std::array<char, size_t{16} << 10> t_chunk;
 
 }  // namespace
 
-// Shared with the coroutine that reads, which ends with the connection.
+// The state that is shared with the reading coroutine, which runs until the connection is closed.
 struct BrokerConnection::State {
   using Received = StatusOr<std::string>;
 
@@ -25,7 +26,7 @@ struct BrokerConnection::State {
   ConnectionOptions options;
   int32_t next_correlation_id = 0;
   std::map<int32_t, std::shared_ptr<env::OneShot<Received>>> waiting;
-  std::string outgoing;  // what waits for the one that writes
+  std::string outgoing;  // The bytes that wait for WriteRequests().
   bool writing = false;
   Status failure;
 
@@ -108,7 +109,7 @@ env::Task<StatusOr<RawResponse>> BrokerConnection::CallRaw(AnyRequest request, i
 Status BrokerConnection::Send(std::string bytes) {
   if (!state_->failure.ok()) return state_->failure;
   if (!state_->writing) {
-    // Nearly always there is room for all of it.
+    // The socket buffer nearly always has room for the whole request, which avoids starting a coroutine.
     const std::string_view whole = bytes;
     const env::IoResult written = state_->stream->TryWrite({&whole, 1});
     if (written.kind == env::IoResult::Kind::kDone) bytes.erase(0, written.bytes);
@@ -119,7 +120,7 @@ Status BrokerConnection::Send(std::string bytes) {
   return state_->failure;
 }
 
-// One writes for all that come meanwhile: their bytes may not mingle.
+// A single coroutine writes all queued requests, so that their bytes are not interleaved.
 env::Task<void> BrokerConnection::WriteRequests(std::shared_ptr<State> state) {
   state->writing = true;
   while (!state->outgoing.empty() && state->failure.ok()) {
@@ -133,7 +134,7 @@ env::Task<void> BrokerConnection::WriteRequests(std::shared_ptr<State> state) {
 env::Task<StatusOr<std::string>> BrokerConnection::ReadResponse(State& state, std::string& arrived) {
   constexpr size_t kSizeBytes = sizeof(int32_t);
   while (arrived.size() < kSizeBytes) {
-    // Most answers come whole.
+    // Read a large chunk, because it usually contains the whole response.
     const StatusOr<size_t> got = co_await env::ReadSome(*state.stream, t_chunk.data(), t_chunk.size());
     if (!got.ok()) co_return got.status();
     if (*got == 0) {
@@ -160,7 +161,7 @@ env::Task<StatusOr<std::string>> BrokerConnection::ReadResponse(State& state, st
 }
 
 env::Task<void> BrokerConnection::ReadResponses(std::shared_ptr<State> state) {
-  std::string arrived;  // and is part of no response yet
+  std::string arrived;  // The bytes that were received but do not belong to a response yet.
   while (state->failure.ok()) {
     StatusOr<std::string> bytes = co_await ReadResponse(*state, arrived);
     if (!bytes.ok()) {

@@ -1,13 +1,14 @@
-// A client's connection to one broker: requests go out as they are asked for, answers are matched by their
-// correlation id, so any number may be under way at once. Versions are the caller's choice: nothing is
-// negotiated and nothing is sent that wasn't asked for. What the answers mean is for the caller, too.
+// BrokerConnection is a client connection to one broker. Requests are sent in the order of the calls, and
+// responses are matched by correlation id, so any number of requests may be in flight. The caller chooses the
+// API versions and interprets the responses. The connection sends no requests of its own, not even
+// ApiVersions.
 //
 //   auto connection = co_await client::BrokerConnection::Open(transport, executor, endpoint, options);
 //   MetadataRequest request;
-//   auto answer = co_await (*connection)->Call<MetadataResponse>(std::move(request), 12);
-//   if (answer.ok()) ... answer->message ...
+//   auto response = co_await (*connection)->Call<MetadataResponse>(std::move(request), 12);
+//   if (response.ok()) ... response->message ...
 //
-// All of it on one executor.
+// The class is not thread-safe. It must be used on the executor that opened it.
 #pragma once
 
 #include <cstdint>
@@ -28,22 +29,25 @@ namespace dohle::kafka::client {
 struct ConnectionOptions {
   std::string client_id;
   absl::Duration connect_timeout = absl::Seconds(10);
-  // An answer that takes longer fails its request and, since it may still come, the connection.
+  // If a response takes longer, its request fails. The connection is closed too, because the response might
+  // still arrive.
   absl::Duration request_timeout = absl::Seconds(30);
   size_t max_response_bytes = size_t{64} << 20;
 };
 
 class BrokerConnection {
  public:
-  // kUnavailable, kDeadlineExceeded. On `executor`.
+  // Connects to `endpoint`. The caller must run on `executor`. Returns kUnavailable or kDeadlineExceeded if
+  // the connection cannot be established.
   static env::Task<StatusOr<std::unique_ptr<BrokerConnection>>> Open(env::Transport& transport,
                                                                      env::Executor& executor,
                                                                      env::Endpoint endpoint,
                                                                      ConnectionOptions options);
-  ~BrokerConnection();  // closes; requests under way fail
+  ~BrokerConnection();  // Closes the connection, so that requests in flight fail.
 
-  // Sends `request` and waits for its answer. kUnavailable: the connection is gone, the broker may or may not
-  // have acted; kDeadlineExceeded: likewise, and now it is gone; kInvalidArgument: the answer is malformed.
+  // Sends `request` and waits for its response. Returns kUnavailable if the connection has failed, and
+  // kDeadlineExceeded after a timeout. In both cases the connection is closed, and the broker may or may not
+  // have processed the request. Returns kInvalidArgument if the response is malformed.
   template <typename Response, typename Request>
   env::Task<StatusOr<Answer<Response>>> Call(Request request, int16_t version) {
     return AwaitResponse<Response>(CallRaw(AnyRequest(std::move(request)), version));
@@ -51,7 +55,7 @@ class BrokerConnection {
   // Does the same as Call(), but leaves the response undecoded.
   env::Task<StatusOr<RawResponse>> CallRaw(AnyRequest request, int16_t version);
 
-  // Requests fail from now on.
+  // Closes the connection. Requests in flight and all later requests fail.
   void Close();
   bool closed() const;
 
@@ -66,7 +70,7 @@ class BrokerConnection {
   StatusOr<Frame> Prepare(const AnyRequest& request, int16_t version);
   Status Send(std::string bytes);
   static env::Task<void> WriteRequests(std::shared_ptr<State> state);
-  // The next one. `arrived`: what has been read of those behind it.
+  // Reads the next response. `arrived` buffers the bytes that were read beyond the end of a response.
   static env::Task<StatusOr<std::string>> ReadResponse(State& state, std::string& arrived);
   static env::Task<void> ReadResponses(std::shared_ptr<State> state);
 

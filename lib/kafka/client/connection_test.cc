@@ -14,7 +14,8 @@
 namespace dohle::kafka::client {
 namespace {
 
-constexpr int16_t kVersion = 4;  // of Heartbeat; flexible: correlation id and tags before the body
+// This Heartbeat version is flexible, so its response header has a correlation id and tagged fields.
+constexpr int16_t kVersion = 4;
 
 std::string Response(int32_t correlation_id, int16_t error) {
   HeartbeatResponse body;
@@ -27,7 +28,7 @@ std::string Response(int32_t correlation_id, int16_t error) {
   return writer.Finish().bytes;
 }
 
-// Takes `n` requests, then answers them in reverse, each with its correlation id as the error.
+// Reads `n` requests and responds in reverse order. Each response has its correlation id as the error code.
 env::Task<void> ServeReversed(std::unique_ptr<env::Connection> stream, int n) {
   std::string answers;
   for (int i = 0; i < n; ++i) {
@@ -102,7 +103,7 @@ class ConnectionTest : public testing::Test {
   std::unique_ptr<BrokerConnection> connection_;
 };
 
-TEST_F(ConnectionTest, AnswersAreMatchedWhateverTheirOrder) {
+TEST_F(ConnectionTest, MatchesResponsesInAnyOrder) {
   Listen([](std::unique_ptr<env::Connection> stream) { return ServeReversed(std::move(stream), 3); });
   Connect();
   std::array<Result, 3> results;
@@ -114,7 +115,7 @@ TEST_F(ConnectionTest, AnswersAreMatchedWhateverTheirOrder) {
   }
 }
 
-TEST_F(ConnectionTest, WhatIsNotAnsweredFailsAndClosesTheConnection) {
+TEST_F(ConnectionTest, TimeoutFailsRequestAndClosesConnection) {
   Listen([](std::unique_ptr<env::Connection> stream) { return ServeReversed(std::move(stream), 9); });
   Connect();
   EXPECT_EQ(CodeOfOneBeat(), StatusCode::kDeadlineExceeded);
@@ -122,14 +123,14 @@ TEST_F(ConnectionTest, WhatIsNotAnsweredFailsAndClosesTheConnection) {
   EXPECT_EQ(CodeOfOneBeat(), StatusCode::kDeadlineExceeded);
 }
 
-TEST_F(ConnectionTest, AResetFailsWhatIsUnderWay) {
+TEST_F(ConnectionTest, ResetFailsRequestsInFlight) {
   Listen([](std::unique_ptr<env::Connection> stream) { return ServeReversed(std::move(stream), 9); });
   Connect();
   world_.After(absl::Seconds(1), [this] { world_.network().ResetConnections("client", "server"); });
   EXPECT_EQ(CodeOfOneBeat(), StatusCode::kUnavailable);
 }
 
-TEST_F(ConnectionTest, SizesOutOfBoundsAndUnaskedAnswersAreRefused) {
+TEST_F(ConnectionTest, RejectsInvalidSizesAndUnsolicitedResponses) {
   for (const std::string& bytes : {std::string("\x7f\xff\xff\xff", 4), std::string("\0\0\0\3abc", 7),
                                    Response(77, 0), std::string("\0\0\0\5\0\0\0\0\0", 9)}) {
     Listen([bytes](std::unique_ptr<env::Connection> stream) { return ServeBytes(std::move(stream), bytes); });

@@ -1,5 +1,6 @@
-// Kafka's errors as statuses: the code says what kind of failure it is, the message is Kafka's name and words
-// ("INVALID_PARTITIONS: Topic already has 3 partitions."), and the error itself stays readable. Pure.
+// Pure functions that convert between Kafka error codes and statuses. The status code classifies the error,
+// and the message consists of Kafka's error name and text, for example "INVALID_PARTITIONS: Topic already has
+// 3 partitions." The original error code is attached to the status.
 #pragma once
 
 #include <cstdint>
@@ -11,10 +12,10 @@
 
 namespace dohle::kafka::client {
 
-// OK for 0. What passes by itself is kUnavailable.
+// Returns OK for the code 0. Retriable errors without a more specific status code become kUnavailable.
 Status StatusFromKafka(int16_t code, std::string_view message = {});
 
-// Nothing if `status` doesn't come from an error of Kafka's.
+// Returns the Kafka error that `status` was created from, or nullopt if it has another origin.
 std::optional<ErrorCode> KafkaError(const Status& status);
 
 }  // namespace dohle::kafka::client

@@ -16,8 +16,8 @@
 namespace dohle::kafka::client {
 namespace {
 
-constexpr VersionRange kProduceVersions{7, 9};  // by topic name
-constexpr VersionRange kFetchVersions{7, 12};   // by topic name
+constexpr VersionRange kProduceVersions{7, 9};  // These versions use topic names.
+constexpr VersionRange kFetchVersions{7, 12};   // These versions use topic names.
 constexpr int32_t kMostBytes = 64 << 10;
 
 Status Omitted() {

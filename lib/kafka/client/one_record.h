@@ -1,5 +1,6 @@
-// One record to a partition and back: for who wants to know whether that works, not for traffic. On the
-// executor of its ClusterClient; errors as of ClusterAdmin.
+// Functions that produce and fetch a single record, for checking that a partition works. They are not meant
+// for real traffic. They must be called on the executor of `client`, which must outlive the call. Kafka
+// errors are converted to statuses as kafka_status.h describes.
 #pragma once
 
 #include <cstdint>
@@ -11,11 +12,12 @@
 
 namespace dohle::kafka::client {
 
-// Appends a record, acknowledged by all replicas in sync (acks=all); its offset. `client` outlives the call.
+// Appends one record with acks=all, and returns its offset.
 env::Task<StatusOr<int64_t>> ProduceOne(ClusterClient& client, NodeId leader, TopicPartition partition,
                                         std::string value, int64_t timestamp_ms, int32_t timeout_ms);
 
-// The record at `offset`, which consumers can see; kNotFound if there is none within `timeout_ms`.
+// Returns the value of the record at `offset`. Returns kNotFound if no such record becomes visible to
+// consumers within `timeout_ms`.
 env::Task<StatusOr<std::string>> FetchOne(ClusterClient& client, NodeId leader, TopicPartition partition,
                                           int64_t offset, int32_t timeout_ms);
 

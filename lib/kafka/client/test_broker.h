@@ -1,10 +1,10 @@
-// A broker that answers what a test tells it to, in a simulated world.
+// TestBroker is a fake broker for simulations, whose responses come from handlers that the test installs.
 //
 //   TestBroker broker(node, 9092);
 //   broker.On<MetadataRequest, MetadataResponse>([](const MetadataRequest&, int16_t) { return response; });
 //
-// It speaks the APIs that were told, and ApiVersions. A handler that returns nothing leaves the request
-// unanswered. Each answer is one write: the network must not cut it into pieces (SimNetwork::set_pieces).
+// It supports ApiVersions and the APIs that have a handler. If a handler returns nullopt, no response is
+// sent. Each response is sent with a single write, so the test must call SimNetwork::set_pieces(false).
 #pragma once
 
 #include <algorithm>
@@ -63,9 +63,9 @@ class TestBroker {
     int16_t version;
     bool operator==(const Asked&) const = default;
   };
-  std::vector<Asked> asked;  // without ApiVersions
+  std::vector<Asked> asked;  // The requests received, except ApiVersions.
   int connections = 0;
-  // How long it takes over each request.
+  // The time that the broker takes for each request.
   absl::Duration delay;
   int under_way = 0, most_under_way = 0;
 

@@ -36,7 +36,7 @@ struct PendingRead {
 };
 using PendingReads = std::list<PendingRead>;
 
-// Continues `search` in `bytes`. Returns false if `bytes` holds no whole batch that brings it forward.
+// Continues `search` in `bytes`. Returns false if `bytes` holds no complete batch that advances the search.
 bool ContinueSearch(std::string_view bytes, RecordSearch* search) {
   const int64_t began_at = search->next_offset;
   BatchCursor cursor(bytes);

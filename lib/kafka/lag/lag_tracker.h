@@ -36,9 +36,9 @@ struct ConsumerGroup {
 struct RecordSearch {
   TopicPartition partition;
   int64_t position = 0;  // The group's first unread offset.
-  int64_t next_offset =
-      0;            // The search continues here. There is no record between `position` and this offset.
-  int64_t end = 0;  // The search stops at this offset.
+  // The offset at which the search continues. There is no record between `position` and this offset.
+  int64_t next_offset = 0;
+  int64_t end = 0;                      // The search stops at this offset.
   std::optional<int64_t> timestamp_ms;  // Set when the record has been found.
 
   bool finished() const { return timestamp_ms.has_value() || next_offset >= end; }

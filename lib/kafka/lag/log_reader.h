@@ -1,4 +1,5 @@
-// The two reads from partition leaders that a measurement of lag needs.
+// LogReader is the interface through which LagMeter reads log bounds and record batches from partition
+// leaders.
 #pragma once
 
 #include <cstdint>
