@@ -20,8 +20,8 @@ enum class Role : uint8_t { kUnattached, kProspective, kCandidate, kLeader, kRes
 struct Electorate {
   Role role = Role::kUnattached;
   bool leader_known = false;
-  // True if this replica is a follower that has fetched from its leader and has no sign that the leader is
-  // gone.
+  // True if this replica is a follower that has fetched from its leader, and has no sign that the leader has
+  // resigned or died since.
   bool leader_heard = false;
   std::optional<ReplicaKey> voted;  // The candidate that it already voted for in this epoch.
   OffsetAndEpoch log_end;

@@ -197,7 +197,8 @@ class Raft::Machine {
   // that lack the removal record need this node's vote, but cannot get it, because its log is ahead of theirs
   // (Ongaro's dissertation, section 4.2.2).
   bool asked_as_voter_ = false;
-  std::optional<int64_t> leader_contact_ms_;  // The last time that this node led or heard from a leader.
+  // The last time that this node was the leader or fetched from one.
+  std::optional<int64_t> leader_contact_ms_;
   EpochLimit epoch_limit_;
   std::set<NodeId> gone_;  // The nodes whose processes are known to be dead.
   Ballot ballot_;

@@ -160,7 +160,8 @@ Answered<QuorumEpochResponse> Raft::Machine::BeginQuorumEpoch(const BeginQuorumE
   return {std::move(response), Take()};
 }
 
-// Handles a message from the leader of this epoch itself, which disproves any earlier sign that it was gone.
+// Handles a message from the leader of this epoch, which disproves any earlier sign that the leader had
+// failed.
 void Raft::Machine::LeaderAlive() {
   if (role_ == Role::kProspective && knows_leader()) {
     return BecomeFollower({election_.leader_id, election_.epoch, leader_endpoints_});

@@ -23,9 +23,9 @@ int64_t Raft::Machine::stagger_ms() const {
   return std::max<int64_t>(config_.election_timeout_ms / kStaggersInElectionTimeout, 1);
 }
 
-// Returns the delay before an election when the leader is known to be gone. All voters learn this at about
-// the same time. Each voter therefore gets its own time slot, so that the first can win before the next
-// starts.
+// Returns the delay before an election when the leader is known to have resigned or died. All voters learn
+// this at about the same time. Each voter therefore gets its own time slot, so that the first can win before
+// the next starts.
 int64_t Raft::Machine::PromptDelayMs() {
   int64_t turn = 0;
   for (const Voter& voter : voters_.voters) {
