@@ -31,7 +31,8 @@ bool IsStandalone(const ConfigMap& values) {
          empty("controller.quorum.voters") && empty("controller.quorum.bootstrap.servers");
 }
 
-// What makes a node start without any file, and a node alone able to serve groups and transactions.
+// Adds the defaults that let a node start without a configuration file. A standalone node also gets a
+// replication factor of 1 for the internal topics, which it could not create otherwise.
 void AddOwnDefaults(ConfigMap& values) {
   const auto add = [&](std::string_view key, std::string_view value) { values.emplace(key, value); };
   if (IsSet(values, "broker.id")) add("node.id", values.find("broker.id")->second);
@@ -233,7 +234,7 @@ void ReadConnectionOverrides(const EffectiveValues& v, NetworkConfig& network, M
       network.max_connections_per_ip_overrides[*address] = std::max(0, *count);
     }
   }
-  // No client and no other broker could connect.
+  // With these values, no client and no other broker could connect.
   if (network.max_connections_per_ip == 0 && network.max_connections_per_ip_overrides.empty()) {
     errors.push_back({{"max.connections.per.ip", key},
                       "requirement failed: max.connections.per.ip can be set to zero only if "
@@ -261,7 +262,7 @@ BrokerConfig ReadBrokerConfig(const EffectiveValues& values, Mistakes& errors) {
   config.broker_role = Has(values.List("process.roles"), "broker");
   config.controller_role = Has(values.List("process.roles"), "controller");
   config.rack = values.OptionalString("broker.rack");
-  if (config.rack == "") config.rack.reset();  // from an environment that names none
+  if (config.rack == "") config.rack.reset();  // Templates set an empty value if there is no rack.
   config.num_partitions = values.Int32("num.partitions");
   config.default_replication_factor = values.Int32("default.replication.factor");
   config.auto_create_topics_enable = values.Bool("auto.create.topics.enable");

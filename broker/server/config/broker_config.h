@@ -1,9 +1,12 @@
-// The configuration of this broker, typed: what server.properties, --override and the defaults come to, and
-// what it becomes by dynamic configuration. Immutable once made; any thread.
+// The typed configuration of a broker. It is built from the defaults and the static settings, and rebuilt
+// when dynamic settings change. A configuration is not modified after it has been built, so it may be read on
+// any thread.
 //
-//   auto properties = ParseProperties(text);                    // or an empty map: every key has a default
+// Example:
+//
+//   auto properties = ParseProperties(text);      // An empty map is valid too.
 //   ApplyOverrides(overrides, *properties);
-//   auto loaded = LoadBrokerConfig(*properties);                // kInvalidArgument: a sentence for the user
+//   auto loaded = LoadBrokerConfig(*properties);  // An error has a message for the user.
 //   for (const std::string& warning : loaded->warnings) log::Warning("config", "{}", warning);
 #pragma once
 
@@ -21,12 +24,13 @@
 
 namespace dohle::server {
 
-// Fields carry the names of their keys; units last.
+// In the following structs, each field is named after its configuration key and has the same unit.
 struct NetworkConfig {
-  int32_t max_connections = 0;               // over all listeners
-  int32_t max_connection_creation_rate = 0;  // likewise, a second
+  int32_t max_connections = 0;               // The limit for all listeners together.
+  int32_t max_connection_creation_rate = 0;  // The limit for all listeners together, per second.
   int32_t max_connections_per_ip = 0;
-  // By env::AddressBytes; names of hosts, which nobody looks up, aren't in it.
+  // The keys are addresses as env::AddressBytes() returns them. Entries with a host name are omitted, because
+  // Dohle does not resolve them.
   std::map<std::string, int32_t, std::less<>> max_connections_per_ip_overrides;
   int64_t connections_max_idle_ms = 0;
   int32_t socket_request_max_bytes = 0;
@@ -39,7 +43,7 @@ struct NetworkConfig {
 
 struct LogsConfig {
   std::vector<std::string> log_dirs;
-  std::vector<std::string> cordoned_log_dirs;  // "*": all
+  std::vector<std::string> cordoned_log_dirs;  // The entry "*" stands for all directories.
   int32_t num_recovery_threads_per_data_dir = 0;
   int64_t log_retention_check_interval_ms = 0;
   int32_t log_flush_offset_checkpoint_interval_ms = 0;
@@ -66,7 +70,7 @@ struct ReplicationConfig {
   int64_t replica_high_watermark_checkpoint_interval_ms = 0;
   int64_t replica_lag_time_max_ms = 0;
   int32_t replica_socket_timeout_ms = 0;
-  bool rack_aware_replica_selector = false;  // replica.selector.class
+  bool rack_aware_replica_selector = false;  // True if replica.selector.class selects it.
   int64_t leader_throttled_rate = INT64_MAX;
   int64_t follower_throttled_rate = INT64_MAX;
 };
@@ -77,9 +81,12 @@ struct QuorumVoter {
 };
 
 struct QuorumConfig {
-  std::vector<QuorumVoter> voters;  // static quorum; empty: dynamic or standalone
+  // The voters of a static quorum. The list is empty for a dynamic quorum and for a standalone node.
+  std::vector<QuorumVoter> voters;
   std::vector<env::Endpoint> bootstrap_servers;
-  bool standalone = false;  // no voters, no bootstrap servers, controller role: a quorum of this node alone
+  // True if this node forms a quorum on its own, because it has the controller role and neither voters nor
+  // bootstrap servers are configured.
+  bool standalone = false;
   bool auto_join_enable = false;
   int32_t election_timeout_ms = 0;
   int32_t election_backoff_max_ms = 0;
@@ -92,7 +99,7 @@ struct QuorumConfig {
 };
 
 struct MetadataLogConfig {
-  std::string dir;  // the first of log.dirs when metadata.log.dir is not set
+  std::string dir;  // The value of metadata.log.dir, or the first of log.dirs if that is not set.
   int32_t segment_bytes = 0;
   int64_t segment_ms = 0;
   int64_t max_record_bytes_between_snapshots = 0;
@@ -133,7 +140,8 @@ struct GroupsConfig {
   int32_t max_session_timeout_ms = 0;
   int32_t max_size = 0;
   int32_t coordinator_append_linger_ms = 0;
-  bool classic_protocol = true;  // group.coordinator.rebalance.protocols
+  // The protocols that group.coordinator.rebalance.protocols enables.
+  bool classic_protocol = true;
   bool consumer_protocol = true;
   int32_t consumer_session_timeout_ms = 0;
   int32_t consumer_min_session_timeout_ms = 0;
@@ -144,8 +152,8 @@ struct GroupsConfig {
   int32_t consumer_assignment_interval_ms = 0;
   int32_t consumer_max_size = 0;
   int32_t consumer_regex_refresh_interval_ms = 0;
-  std::vector<std::string> consumer_assignors;  // the first is the default
-  std::string consumer_migration_policy;        // upper case
+  std::vector<std::string> consumer_assignors;  // The first assignor is the default.
+  std::string consumer_migration_policy;        // The value is converted to upper case.
 };
 
 struct TransactionsConfig {
@@ -173,19 +181,20 @@ struct QuotasConfig {
   QuotaWindow replication;
 };
 
-// What Apache Kafka has no key for.
+// The settings that are specific to Dohle.
 struct DohleConfig {
-  int32_t metrics_port = 9404;  // -1: none; 0: the system chooses
+  int32_t metrics_port = 9404;  // -1 disables the endpoint, and 0 lets the system choose a port.
   std::string metrics_host;
   std::string log_level;
   std::string log_format;
-  int32_t event_loops = 0;  // 0: one for each core
-  int32_t io_threads = 0;   // 0: the broker chooses
+  int32_t event_loops = 0;  // 0 means one event loop for each core.
+  int32_t io_threads = 0;   // 0 selects the broker's default.
 };
 
 struct BrokerConfig {
   NodeId node_id;
-  bool broker_role = true;  // process.roles: at least one of both
+  // The roles in process.roles. At least one of them is true.
+  bool broker_role = true;
   bool controller_role = true;
   std::optional<std::string> rack;
   ListenersConfig listeners;
@@ -207,8 +216,11 @@ struct BrokerConfig {
 };
 
 struct LoadedConfig {
-  ConfigMap static_values;  // what is set, with node.id, broker.id and what a standalone node sets for itself
-  std::vector<std::string> warnings;  // unknown keys, with the name that was probably meant
+  // The explicit static settings, plus Dohle's own defaults such as node.id, broker.id and those of a
+  // standalone node.
+  ConfigMap static_values;
+  // Messages about ignored settings, such as unknown keys, for the caller to log.
+  std::vector<std::string> warnings;
   EffectiveValues values;
   BrokerConfig config;
 };
@@ -218,7 +230,8 @@ struct LoadedConfig {
 // LoadConfigSources(), which adds the place of each mistake and reports the settings that have no effect.
 StatusOr<LoadedConfig> LoadBrokerConfig(ConfigMap properties);
 
-// Typed from parsed values; checks that the values fit together.
+// Converts parsed values to a BrokerConfig, and checks the constraints between them. Returns kInvalidArgument
+// with the first violation.
 StatusOr<BrokerConfig> MakeBrokerConfig(const EffectiveValues& values);
 
 }  // namespace dohle::server

@@ -1,4 +1,5 @@
-// The parts of MakeBrokerConfig. For broker_config*.cc only.
+// Helper functions of MakeBrokerConfig(), each of which converts one group of settings. Only
+// broker_config*.cc may include this header.
 #pragma once
 
 #include "broker/server/config/broker_config.h"

@@ -1,4 +1,4 @@
-// From values to the typed BrokerConfig, one part of it each.
+// Converts the parsed values to the structs that make up a BrokerConfig.
 #include <algorithm>
 
 #include "broker/server/config/broker_config_internal.h"

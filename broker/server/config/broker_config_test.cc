@@ -54,7 +54,7 @@ ConfigMap Combined() {
           {"log.dirs", "/a, /b"}};
 }
 
-TEST(BrokerConfig, AnEmptyRackIsNone) {
+TEST(BrokerConfig, EmptyRackMeansNoRack) {
   EXPECT_EQ(LoadBrokerConfig({{"broker.rack", "a"}})->config.rack, "a");
   EXPECT_EQ(LoadBrokerConfig({{"broker.rack", ""}})->config.rack, std::nullopt);
 }
@@ -102,7 +102,7 @@ TEST(BrokerConfig, ControllerOnly) {
   EXPECT_THAT(Refusal({{"process.roles", "controller"}}), HasSubstr("controller.listener.names"));
 }
 
-TEST(BrokerConfig, OnlyControllersJoinTheVotersByThemselves) {
+TEST(BrokerConfig, AutoJoinRequiresControllerRole) {
   ConfigMap properties = {{"process.roles", "broker"},
                           {"node.id", "1"},
                           {"controller.quorum.bootstrap.servers", "a:9093"},
@@ -118,7 +118,7 @@ TEST(BrokerConfig, OnlyControllersJoinTheVotersByThemselves) {
   EXPECT_TRUE(loaded->config.quorum.auto_join_enable);
 }
 
-TEST(BrokerConfig, RefusesListenersThatDoNotFitTogether) {
+TEST(BrokerConfig, RejectsInconsistentListeners) {
   const auto with = [](std::string key, std::string value) {
     ConfigMap properties = Combined();
     properties[std::move(key)] = std::move(value);
@@ -139,7 +139,7 @@ TEST(BrokerConfig, RefusesListenersThatDoNotFitTogether) {
               HasSubstr("listener.name.internal.max.connections: Invalid value x"));
 }
 
-TEST(BrokerConfig, RefusesWhatItCannotHonour) {
+TEST(BrokerConfig, RejectsUnsupportedSettings) {
   EXPECT_THAT(Refusal({{"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}}),
               HasSubstr("cannot be honoured"));
   EXPECT_THAT(Refusal({{"remote.log.storage.system.enable", "true"}}),
@@ -169,7 +169,7 @@ TEST(BrokerConfig, RefusesValuesThatAreNotAllowed) {
   EXPECT_THAT(Refusal({{"max.connections.per.ip", "0"}}), HasSubstr("can be set to zero only if"));
 }
 
-TEST(BrokerConfig, ConnectionsOfSomeAddressesHaveLimitsOfTheirOwn) {
+TEST(BrokerConfig, ParsesPerIpConnectionOverrides) {
   const auto loaded =
       LoadBrokerConfig({{"max.connections.per.ip", "0"},
                         {"max.connections.per.ip.overrides", "10.0.0.1:5, ::1:6,[::2]:7,proxy.example:8"}});

@@ -35,7 +35,8 @@ std::string_view Name(AlterOp op) {
   return "UNKNOWN";
 }
 
-// Like String.split(",") of Java, without empty parts.
+// Returns the list that results from an APPEND or SUBTRACT operation. Lists are split like Java's
+// String.split(","), and empty items are dropped.
 std::string AppendedOrSubtracted(const ConfigKey& key, const ConfigChange& change,
                                  const ConfigMap& overrides) {
   const auto stored = overrides.find(change.name);
@@ -74,7 +75,8 @@ ConfigError ValidateGroup(const ConfigMap& overrides, const EffectiveValues& bro
   for (const auto& [name, value] : overrides) {
     const auto text = ParseConfigValue(*FindKey(ConfigResource::kGroup, name), value);
     if (!text.ok()) return InvalidConfig(std::string(Message(text.status())));
-    // consumer.session.timeout.ms is held between group.consumer.min.session.timeout.ms and …max…
+    // The bounds are broker keys with "min" or "max" in their name. For example, the lower bound of
+    // consumer.session.timeout.ms is group.consumer.min.session.timeout.ms.
     const size_t dot = name.find('.');
     const auto bound = [&](std::string_view side) {
       return fmt::format("group.{}.{}{}", name.substr(0, dot), side, name.substr(dot));
@@ -105,8 +107,8 @@ ConfigError ValidateGroup(const ConfigMap& overrides, const EffectiveValues& bro
   return {};
 }
 
-// Whether brackets are closed, escapes complete, and no quantifier stands alone: what java.util.regex refuses
-// first. A pattern that it would still refuse matches no client.
+// Approximates the syntax check of java.util.regex. Returns whether all brackets are closed, all escapes are
+// complete, and every quantifier follows an operand. Some patterns that Java rejects pass this check.
 bool IsRegularExpression(std::string_view text) {
   int open_groups = 0;
   bool in_class = false;
@@ -170,7 +172,7 @@ ConfigError ValidateClientMetrics(const ConfigMap& overrides) {
   return {};
 }
 
-// SslConfigs.RECONFIGURABLE_CONFIGS: dynamic only for one listener.
+// These keys can only be changed dynamically with a listener prefix (SslConfigs.RECONFIGURABLE_CONFIGS).
 constexpr std::string_view kByListenerOnly[] = {"ssl.key.password",
                                                 "ssl.keystore.certificate.chain",
                                                 "ssl.keystore.key",
@@ -199,7 +201,7 @@ bool In(const Range& range, std::string_view name) {
   return std::find(std::begin(range), std::end(range), name) != std::end(range);
 }
 
-// DynamicBrokerConfig.validateConfigs
+// Performs the checks of Apache Kafka's DynamicBrokerConfig.validateConfigs().
 ConfigError CheckDynamicNamesAndTypes(const ConfigMap& values, bool cluster_default) {
   ConfigError error =
       RefuseNames(values, "Cannot update these configs dynamically", [](std::string_view name) {
@@ -252,7 +254,7 @@ ConfigError CheckAlterRequest(ConfigResource resource, std::string_view resource
     return InvalidRequest(fmt::format("Null value not supported for : {}", fmt::join(nulls, ", ")));
   }
   if (resource == ConfigResource::kBroker || resource == ConfigResource::kBrokerLogger) {
-    // Of other resources the controller says so.
+    // For other resource types, the controller reports unknown operations.
     for (const ConfigChange& change : changes) {
       const int op = static_cast<int>(change.op);
       if (op < 0 || op > 3) return InvalidRequest(fmt::format("Unknown operations type {}", op));

@@ -1,8 +1,11 @@
-// What AlterConfigs, IncrementalAlterConfigs and CreateTopics may change: operations applied to the overrides
-// of a resource, and the checks before, with Kafka's error codes and messages. Pure; any thread.
+// Applies and validates the configuration changes of AlterConfigs, IncrementalAlterConfigs and CreateTopics,
+// with Apache Kafka's error codes and messages.
 //
-// Two places check, as in Kafka: the broker that got the request (BROKER resources, against its own
-// configuration: Preprocess…) and the active controller (everything that it writes: Validate…).
+// As in Apache Kafka, validation happens in two places. The broker that receives the request calls
+// CheckAlterRequest(), and CheckBrokerChange() for BROKER resources. The active controller calls
+// ValidateOverrides() for everything that it stores.
+//
+// The functions are pure and may be called on any thread.
 #pragma once
 
 #include <optional>
@@ -13,16 +16,16 @@
 
 namespace dohle::server {
 
-// The numbers are those of AlterConfigOp.OpType.
+// The operation of a change. The values are those of Apache Kafka's AlterConfigOp.OpType.
 enum class AlterOp : int8_t { kSet = 0, kDelete = 1, kAppend = 2, kSubtract = 3 };
 
 struct ConfigChange {
   std::string name;
   AlterOp op = AlterOp::kSet;
-  std::optional<std::string> value;  // nothing: null on the wire
+  std::optional<std::string> value;  // nullopt represents a null value in the request.
 };
 
-// Two of Kafka's error codes, that messages of this file go with. Other trouble has its code at the caller.
+// The subset of Kafka's error codes that the functions in this file return.
 enum class ConfigErrorCode : int16_t { kNone = 0, kInvalidConfig = 40, kInvalidRequest = 42 };
 
 struct ConfigError {
@@ -35,27 +38,31 @@ struct ConfigError {
 // any node, because the active controller decides it from the state of the whole cluster.
 bool IsRestartPermit(std::span<const ConfigChange> changes);
 
-// What comes with the request, before any look at values: keys that come twice, null values, unknown
-// operations (`op` outside AlterOp), an unusable resource name (a broker's must be "" or this node's id, but
-// for a restart permit).
+// Checks the structure of a request without parsing its values. Rejects duplicate keys and null values. For
+// BROKER and BROKER_LOGGER resources, it also rejects unknown operations and a resource name other than
+// `node_id`. A BROKER resource may have an empty name, and a restart permit may name any node.
 ConfigError CheckAlterRequest(ConfigResource resource, std::string_view resource_name, int32_t node_id,
                               std::span<const ConfigChange> changes);
 
-// Active controller: the overrides of a resource after `changes`. LIST keys are appended to and subtracted
-// from what is stored, or from the key's own default, as ConfigurationControlManager does. On error
-// `overrides` is unchanged.
+// Applies `changes` to `overrides`, the stored settings of a resource. As in Apache Kafka's
+// ConfigurationControlManager, APPEND and SUBTRACT start from the stored list, or from the key's default if
+// nothing is stored. On error, `overrides` is unchanged.
 ConfigError ApplyChanges(ConfigResource resource, std::span<const ConfigChange> changes,
                          ConfigMap& overrides);
 
-// Active controller: whether a resource may have exactly these overrides. `broker` are the controller's own
-// values. For BROKER only the name is looked at: the broker did the rest.
+// Validates the complete set of stored settings that a resource would have. `broker` holds the configuration
+// of the controller's own node. For a BROKER resource, only the name is checked, because the receiving broker
+// has validated the values.
 ConfigError ValidateOverrides(ConfigResource resource, std::string_view resource_name,
                               const ConfigMap& overrides, const EffectiveValues& broker);
 
-// The broker that got the request, for BROKER resources: applies `changes` to `current` (the stored dynamic
-// values of that resource; for LIST keys the default counts where nothing is stored) and checks the outcome:
-// only dynamic keys, per-broker ones only with a broker's name, security ones only by listener, and the
-// values fit together with the rest of `view`.
+// Validates a change of a BROKER resource on the broker that received it. `current` holds the stored dynamic
+// settings of that resource, and `cluster_default` is true if the resource is the cluster-wide default. The
+// function applies `changes` to `current` and then checks that:
+//  - all keys can be changed dynamically and have valid values,
+//  - per-broker keys are not set on the cluster-wide default,
+//  - security keys have a listener prefix, and
+//  - the values are consistent with the rest of `view`.
 ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
                               std::span<const ConfigChange> changes, ConfigMap current);
 

@@ -1,4 +1,4 @@
-// Messages and codes were taken from an Apache Kafka 4.3.1.
+// The expected messages and error codes were recorded from Apache Kafka 4.3.1.
 #include "broker/server/config/config_alter.h"
 
 #include <fmt/format.h>

@@ -12,7 +12,7 @@ using enum Importance;
 using enum UpdateMode;
 using enum Treatment;
 
-// The vocabulary of the tables.
+// Short names that the tables in keys_*.inc use.
 constexpr ConfigType kBoolean = ConfigType::kBoolean;
 constexpr ConfigType kString = ConfigType::kString;
 constexpr ConfigType kInt = ConfigType::kInt;
@@ -52,7 +52,7 @@ constexpr Validator QuorumVoters() { return {Validator::Kind::kQuorumVoters, "",
 constexpr Validator BootstrapServers() { return {Validator::Kind::kBootstrapServers, "", ""}; }
 constexpr Validator OffsetReset() { return {Validator::Kind::kOffsetReset, "", ""}; }
 
-// One line of the tables: ConfigKey, in the order in which a reader wants the columns.
+// One row of the tables in keys_*.inc. See ConfigKey for the meaning of the columns.
 struct Line {
   std::string_view name;
   ConfigType type;
@@ -179,7 +179,8 @@ std::optional<std::string> DefaultOf(const ConfigKey& key) {
 }
 
 std::string_view NearestKey(ConfigResource resource, std::string_view name) {
-  constexpr size_t kLongestCompared = 128;  // the distance is quadratic, and `name` comes from outside
+  // Computing the edit distance takes quadratic time, and `name` is untrusted.
+  constexpr size_t kLongestCompared = 128;
   if (name.size() > kLongestCompared) return {};
   std::string_view best;
   size_t best_distance = std::max<size_t>(2, name.size() / 4);

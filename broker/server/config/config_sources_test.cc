@@ -55,7 +55,7 @@ TEST(KafkaEnvironment, ChoosesTheClusterId) {
             "5L6g3nShT-eMCtK--X86sw");
 }
 
-TEST(ConfigSources, LaterSourcesWin) {
+TEST(ConfigSources, LaterSourcesOverrideEarlierOnes) {
   const auto loaded =
       LoadConfigSources({"f",
                          "\xef\xbb\xbflog.retention.ms=-1\nnum.partitions=2\nbroker.rack=file\n",

@@ -1,4 +1,4 @@
-// Parsing and validation of one value, with the messages of Kafka's ConfigException.
+// Parses and validates single configuration values. The error messages are those of Kafka's ConfigException.
 #include <fmt/format.h>
 
 #include <algorithm>

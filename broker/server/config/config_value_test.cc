@@ -1,5 +1,5 @@
-// What ParseConfigValue says to values; every expectation is what Apache Kafka 4.3.1 said
-// (ConfigDef.parseType and Validator.ensureValid).
+// Tests ParseConfigValue(). All expectations were recorded from ConfigDef.parseType() and
+// Validator.ensureValid() of Apache Kafka 4.3.1.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -12,7 +12,7 @@
 namespace dohle::server {
 namespace {
 
-// These stand behind "listener.name.<listener>.<mechanism>."
+// These keys can have the prefix "listener.name.<listener>.<mechanism>.".
 constexpr std::string_view kMechanismKeys[] = {"sasl.jaas.config", "sasl.login.callback.handler.class",
                                                "sasl.login.class", "sasl.server.callback.handler.class",
                                                "connections.max.reauth.ms"};
@@ -25,7 +25,7 @@ ConfigEntry Described(const ConfigKey* key, std::string_view name) {
   ConfigEntry entry;
   entry.name = std::string(name);
   if (key == nullptr) {
-    entry.sensitive = true;  // as nobody knows what it is
+    entry.sensitive = true;  // An unknown key might hold a secret.
     return entry;
   }
   entry.type = key->type;
@@ -41,13 +41,13 @@ void TakeSource(ConfigEntry& entry) {
   entry.source = entry.synonyms.empty() ? ConfigSource::kDefault : entry.synonyms.front().source;
 }
 
-// The override as it is in force, or as it is stored if it is not allowed any more.
+// Returns the canonical form of a stored value, or the value unchanged if it is invalid.
 std::string CanonicalOrRaw(const ConfigKey& key, const std::string& value) {
   auto parsed = ParseConfigValue(key, value);
   return parsed.ok() ? std::move(*parsed) : value;
 }
 
-// The values that this broker can run with: a dynamic one that is not allowed is left out.
+// Returns the dynamic settings without the invalid ones.
 ConfigMap Allowed(const ConfigMap& dynamic) {
   ConfigMap allowed;
   for (const auto& [name, value] : dynamic) {
@@ -92,7 +92,8 @@ ConfigView::ConfigView(ConfigMap static_values, ConfigMap dynamic_broker, Config
   OverlayDynamic(dynamic_cluster_, effective);
   OverlayDynamic(dynamic_broker_, effective);
   auto values = EffectiveValues::Parse(effective);
-  DOHLE_CHECK(values.ok());  // static values passed LoadBrokerConfig, dynamic ones Allowed
+  // LoadBrokerConfig() has validated the static values, and Allowed() has removed invalid dynamic ones.
+  DOHLE_CHECK(values.ok());
   values_ = std::move(*values);
   topic_defaults_ = TopicDefaults(values_);
 }

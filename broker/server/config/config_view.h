@@ -1,5 +1,7 @@
-// What DescribeConfigs answers: the effective values of a resource, and where each comes from. Follows
-// org.apache.kafka.server.ConfigHelper down to the order of synonyms. Pure; any thread.
+// Computes the results of DescribeConfigs, which are the effective values of a resource and their sources.
+// The behaviour follows org.apache.kafka.server.ConfigHelper, including the order of synonyms.
+//
+// A ConfigView is immutable, and may be used on any thread.
 #pragma once
 
 #include <optional>
@@ -11,7 +13,7 @@
 
 namespace dohle::server {
 
-// The numbers are those of DescribeConfigsResponse.ConfigSource.
+// The origin of a value. The enumerators match Apache Kafka's DescribeConfigsResponse.ConfigSource.
 enum class ConfigSource : int8_t {
   kUnknown = 0,
   kTopic = 1,
@@ -26,29 +28,31 @@ enum class ConfigSource : int8_t {
 
 struct ConfigSynonym {
   std::string name;
-  std::optional<std::string> value;  // nothing for sensitive values
+  std::optional<std::string> value;  // nullopt if the value is sensitive.
   ConfigSource source = ConfigSource::kUnknown;
 };
 
 struct ConfigEntry {
   std::string name;
-  std::optional<std::string> value;  // nothing for null and for sensitive values
+  std::optional<std::string> value;  // nullopt if the value is null or sensitive.
   ConfigSource source = ConfigSource::kDefault;
   bool read_only = false;
   bool sensitive = false;
   ConfigType type = ConfigType::kUnknown;
-  std::string_view documentation;       // empty for unknown keys
-  std::vector<ConfigSynonym> synonyms;  // most preferred first
+  std::string_view documentation;       // Empty for unknown keys.
+  std::vector<ConfigSynonym> synonyms;  // In order of decreasing precedence.
 };
 
-// The configuration of this broker in its three layers. `broker` and `cluster` are the maps of the metadata
-// image for the BROKER resources named after this broker and "". Cheap to copy relative to its use.
+// The configuration of this broker in its three layers: static, dynamic cluster-wide, and dynamic per-broker.
 class ConfigView {
  public:
+  // `static_values` must have been validated by LoadBrokerConfig(). `dynamic_broker` and `dynamic_cluster`
+  // are the stored settings of the BROKER resources whose names are this broker's id and the empty string.
   ConfigView(ConfigMap static_values, ConfigMap dynamic_broker, ConfigMap dynamic_cluster);
 
-  // Dynamic over static over default. Dynamic values that are not allowed are left out (and a synonym that a
-  // dynamic value stands for, as log.retention.hours for log.retention.ms, yields to it), as Kafka does.
+  // Returns the effective values. Per-broker settings override cluster-wide ones, which override static ones
+  // and the defaults. As in Apache Kafka, invalid dynamic values are ignored, and a dynamic value also
+  // overrides its synonyms. For example, a dynamic log.retention.ms overrides a static log.retention.hours.
   const EffectiveValues& values() const { return values_; }
   const ConfigMap& dynamic_broker() const { return dynamic_broker_; }
   const ConfigMap& dynamic_cluster() const { return dynamic_cluster_; }
@@ -57,11 +61,13 @@ class ConfigView {
   // Describes this broker. Keys that Apache Kafka does not have are left out unless they are set or
   // `with_unset_dohle_keys` is true.
   std::vector<ConfigEntry> DescribeBroker(bool with_unset_dohle_keys = false) const;
-  std::vector<ConfigEntry> DescribeClusterDefault() const;  // BROKER, ""
+  // Describes the cluster-wide dynamic settings, which belong to the BROKER resource with an empty name.
+  std::vector<ConfigEntry> DescribeClusterDefault() const;
+  // These three functions describe a resource whose stored settings are the argument.
   std::vector<ConfigEntry> DescribeTopic(const ConfigMap& overrides) const;
   std::vector<ConfigEntry> DescribeGroup(const ConfigMap& overrides) const;
   static std::vector<ConfigEntry> DescribeClientMetrics(const ConfigMap& subscription);
-  // BROKER_LOGGER: `levels` are the loggers and their levels.
+  // Describes a BROKER_LOGGER resource. `levels` maps the name of each logger to its level.
   static std::vector<ConfigEntry> DescribeLoggers(const ConfigMap& levels);
 
  private:
@@ -76,11 +82,12 @@ class ConfigView {
   ConfigMap topic_defaults_;
 };
 
-// `dynamic` laid over `base` as Kafka does it: the synonyms of each dynamic key leave first.
+// Copies the settings of `dynamic` into `base`. As in Apache Kafka, the synonyms of each dynamic key are
+// removed from `base` first.
 void OverlayDynamic(const ConfigMap& dynamic, ConfigMap& base);
 
-// Keys that mean the same, most preferred first; `name` alone for most. With `listener`, the key that a
-// listener override overrides comes second.
+// Returns the broker keys that are synonyms of `name`, including `name`, in order of decreasing precedence.
+// If `listener` is true and `name` has a listener prefix, the key without the prefix is the second element.
 std::vector<std::string> BrokerSynonyms(std::string_view name, bool listener);
 
 }  // namespace dohle::server

@@ -1,4 +1,4 @@
-// Expectations were taken from an Apache Kafka 4.3.1 with the same static and dynamic configuration.
+// The expectations were recorded from Apache Kafka 4.3.1 with the same static and dynamic configuration.
 #include "broker/server/config/config_view.h"
 
 #include <fmt/format.h>
@@ -10,7 +10,7 @@
 namespace dohle::server {
 namespace {
 
-// name value source flags type synonyms
+// Formats the value, the source, the flags, the type and the synonyms of an entry.
 std::string Line(const ConfigEntry& entry) {
   std::string synonyms;
   for (const ConfigSynonym& s : entry.synonyms) {
@@ -59,7 +59,7 @@ TEST(ConfigView, Broker) {
   EXPECT_EQ(of("log.retention.ms"),
             "-1 2  LONG log.retention.ms=-1@2;log.retention.ms=7000@3;log.retention.hours=100@4;"
             "log.retention.hours=168@5;");
-  // A dynamic log.retention.ms takes log.retention.hours out of force: its value is the default again.
+  // A dynamic log.retention.ms overrides the static log.retention.hours, which then reports its default.
   EXPECT_EQ(of("log.retention.hours"), "168 4 R INT log.retention.hours=100@4;log.retention.hours=168@5;");
   EXPECT_EQ(of("log.retention.minutes"), "null 5 R INT ");
   EXPECT_EQ(of("log.roll.ms"), "null 5  LONG ");

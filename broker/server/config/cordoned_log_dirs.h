@@ -1,4 +1,4 @@
-// Log directories in which no new replicas are to be placed (KIP-1066). Pure.
+// Identifies cordoned log directories, which accept no new replicas (KIP-1066).
 #pragma once
 
 #include <algorithm>
@@ -8,7 +8,7 @@
 
 namespace dohle::server {
 
-// By its path, as in log.dirs.
+// Returns whether cordoned.log.dirs covers `directory`, which is a path exactly as it appears in log.dirs.
 inline bool IsCordoned(const BrokerConfig& config, const std::string& directory) {
   const std::vector<std::string>& cordoned = config.logs.cordoned_log_dirs;
   return std::any_of(cordoned.begin(), cordoned.end(),

@@ -1,5 +1,6 @@
-// The values of all broker keys at one moment, parsed: what is set, or else the default. Immutable; any
-// thread.
+// The parsed values of all broker keys. A key that is not set has its default value.
+//
+// The class is immutable, and may be used on any thread.
 #pragma once
 
 #include <optional>
@@ -13,29 +14,31 @@ namespace dohle::server {
 
 class EffectiveValues {
  public:
-  // `set` may hold unknown keys and listener overrides; they are kept as they are. kInvalidArgument at the
-  // first value that is not allowed. Required keys that are absent have no value.
+  // Parses the settings in `set`. Unknown keys and keys with a listener prefix are kept unchanged. Returns
+  // kInvalidArgument for the first invalid value. A required key that is missing is treated as null.
   static StatusOr<EffectiveValues> Parse(const ConfigMap& set);
 
-  // Canonical text; nothing for null. DOHLE_CHECKs that `name` is a key of the table.
+  // Returns the canonical text of the value, or nullopt if it is null. This function and the typed accessors
+  // below abort if `name` is not a known broker key.
   std::optional<std::string_view> Text(std::string_view name) const;
-  // For keys that cannot be null; DOHLE_CHECKs it.
+  // These accessors also abort if the value is null.
   int64_t Int(std::string_view name) const;
   int32_t Int32(std::string_view name) const { return static_cast<int32_t>(Int(name)); }
   double Double(std::string_view name) const;
   bool Bool(std::string_view name) const;
   std::string String(std::string_view name) const;
+  // These accessors return nullopt or an empty list if the value is null.
   std::optional<int64_t> OptionalInt(std::string_view name) const;
   std::optional<std::string> OptionalString(std::string_view name) const;
-  std::vector<std::string> List(std::string_view name) const;  // empty for null
+  std::vector<std::string> List(std::string_view name) const;
 
-  // Exactly as given; nothing if not set.
+  // Returns the value exactly as it was passed to Parse(), or null if the key was not set.
   const std::string* Set(std::string_view name) const;
   const ConfigMap& set() const { return set_; }
 
  private:
   ConfigMap set_;
-  ConfigMap parsed_;  // of what is set; the table of keys has the defaults
+  ConfigMap parsed_;  // The canonical form of the known keys in `set_`.
 };
 
 }  // namespace dohle::server

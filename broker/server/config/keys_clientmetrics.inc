@@ -1,4 +1,5 @@
-// Kafka's configuration: client metrics subscriptions. Included by config_def.cc; ConfigKey in config_def.h says what the columns are.
+// Apache Kafka's configuration keys for client metrics subscriptions.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"interval.ms", kInt, "300000", kMedium, kDynamic, Any(), kAccepted, kPublic,
  "How often clients push their metrics."},
 {"match", kList, "", kMedium, kDynamic, ListOf("", kMayBeEmpty), kAccepted, kPublic,

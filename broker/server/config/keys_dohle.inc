@@ -1,4 +1,5 @@
-// Dohle's own keys, which Apache Kafka doesn't have. Included by config_def.cc; see ConfigKey in config_def.h.
+// Dohle's own broker keys, which Apache Kafka does not have.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"metrics.port", kInt, "9404", kMedium, kReadOnly, Between("-1", "65535"), kHonoured, kPublic,
  "The port of /metrics, /healthz and /readyz; 0 lets the system choose, -1 serves none."},
 {"metrics.host", kString, "0.0.0.0", kLow, kReadOnly, NotEmpty(), kHonoured, kPublic,

@@ -1,4 +1,5 @@
-// Kafka's configuration: broker keys that exist only as dynamic configuration. Included by config_def.cc.
+// Apache Kafka's broker keys that can only be set dynamically.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"follower.replication.throttled.rate", kLong, "9223372036854775807", kMedium, kClusterWide, AtLeast("0"), kHonoured, kInternal,
  "Bytes each second that throttled replicas of this broker catch up with as followers."},
 {"leader.replication.throttled.rate", kLong, "9223372036854775807", kMedium, kClusterWide, AtLeast("0"), kHonoured, kInternal,

@@ -1,4 +1,5 @@
-// Kafka's configuration: the broker as a whole. Included by config_def.cc; ConfigKey in config_def.h says what the columns are.
+// Apache Kafka's general broker keys.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"broker.id", kInt, "-1", kHigh, kReadOnly, Any(), kHonoured, kPublic,
  "Older name of node.id; must be equal to it when both are set."},
 {"node.id", kInt, kRequired, kHigh, kReadOnly, AtLeast("0"), kHonoured, kPublic,

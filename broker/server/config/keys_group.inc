@@ -1,4 +1,5 @@
-// Kafka's configuration: group coordination and committed offsets. Included by config_def.cc; ConfigKey in config_def.h says what the columns are.
+// Apache Kafka's broker keys for group coordination and committed offsets.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"offset.metadata.max.bytes", kInt, "4096", kHigh, kReadOnly, Any(), kHonoured, kPublic,
  "The most bytes of metadata with a committed offset."},
 {"offsets.commit.timeout.ms", kInt, "5000", kHigh, kReadOnly, AtLeast("1"), kHonoured, kPublic,

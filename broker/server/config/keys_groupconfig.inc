@@ -1,4 +1,5 @@
-// Kafka's configuration: groups. Included by config_def.cc; ConfigKey in config_def.h says what the columns are.
+// Apache Kafka's configuration keys for individual groups.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"consumer.assignment.interval.ms", kInt, "1000", kMedium, kDynamic, AtLeast("0"), kAccepted, kPublic,
  "This setting has no effect, because Dohle supports only the classic group protocol."},
 {"consumer.heartbeat.interval.ms", kInt, "5000", kMedium, kDynamic, AtLeast("1"), kAccepted, kPublic,

@@ -1,4 +1,5 @@
-// Kafka's configuration: the quorum and its metadata log. Included by config_def.cc; ConfigKey in config_def.h says what the columns are.
+// Apache Kafka's broker keys for the metadata quorum and its log.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"controller.quorum.voters", kList, "", kHigh, kReadOnly, QuorumVoters(), kHonoured, kPublic,
  "The voters of a static quorum, as id@host:port."},
 {"controller.quorum.bootstrap.servers", kList, "", kHigh, kReadOnly, BootstrapServers(), kHonoured, kPublic,

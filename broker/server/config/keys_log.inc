@@ -1,4 +1,5 @@
-// Kafka's configuration: the logs. Included by config_def.cc; ConfigKey in config_def.h says what the columns are.
+// Apache Kafka's broker keys for partition logs.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"log.dir", kList, "/tmp/kafka-logs", kHigh, kReadOnly, ListOf("", kNeverEmpty), kHonoured, kPublic,
  "The directory of the logs, when log.dirs is not set."},
 {"log.dirs", kList, kNull, kHigh, kReadOnly, ListOf("", kMayBeNull), kHonoured, kPublic,

@@ -1,4 +1,5 @@
-// Kafka's configuration: listeners and connections. Included by config_def.cc; ConfigKey in config_def.h says what the columns are.
+// Apache Kafka's broker keys for listeners and connections.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"listeners", kList, "PLAINTEXT://:9092", kHigh, kPerBroker, ListOf("", kNeverEmpty), kHonoured, kPublic,
  "The addresses that this node listens on, as NAME://host:port."},
 {"advertised.listeners", kList, kNull, kHigh, kReadOnly, ListOf("", kMayBeNull), kHonoured, kPublic,

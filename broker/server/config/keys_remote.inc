@@ -1,4 +1,5 @@
-// Kafka's configuration: tiered storage. Included by config_def.cc; ConfigKey in config_def.h says what the columns are.
+// Apache Kafka's broker keys for tiered storage.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"remote.fetch.max.wait.ms", kInt, "500", kMedium, kClusterWide, AtLeast("1"), kAccepted, kPublic,
  "How long a fetch waits for tiered data."},
 {"remote.list.offsets.request.timeout.ms", kLong, "30000", kMedium, kClusterWide, AtLeast("1"), kAccepted, kPublic,

@@ -1,4 +1,5 @@
-// Kafka's configuration: replication. Included by config_def.cc; ConfigKey in config_def.h says what the columns are.
+// Apache Kafka's broker keys for replication.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"num.replica.fetchers", kInt, "1", kHigh, kClusterWide, AtLeast("1"), kHonoured, kPublic,
  "Fetchers for each leading broker."},
 {"replica.fetch.backoff.ms", kInt, "1000", kMedium, kReadOnly, AtLeast("0"), kHonoured, kPublic,

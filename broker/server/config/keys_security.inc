@@ -1,4 +1,5 @@
-// Kafka's configuration: TLS, SASL and authorization. Included by config_def.cc; ConfigKey in config_def.h says what the columns are.
+// Apache Kafka's broker keys for TLS, SASL and authorization.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"authorizer.class.name", kString, "", kLow, kReadOnly, NotNull(), kRefused, kPublic,
  "Java authorizer classes cannot be loaded."},
 {"principal.builder.class", kClass, "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", kMedium, kPerBroker, Any(), kRefused, kPublic,

@@ -1,4 +1,5 @@
-// Kafka's configuration: share and streams groups. Included by config_def.cc; ConfigKey in config_def.h says what the columns are.
+// Apache Kafka's broker keys for share groups and streams groups.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"group.share.assignment.interval.ms", kInt, "1000", kMedium, kClusterWide, AtLeast("0"), kAccepted, kPublic,
  "The shortest time between two assignments of a share group."},
 {"group.share.assignors", kList, "simple", kMedium, kReadOnly, ListOf("", kNeverEmpty), kAccepted, kPublic,

@@ -1,4 +1,5 @@
-// Kafka's configuration: topics. Included by config_def.cc; ConfigKey in config_def.h says what the columns are.
+// Apache Kafka's configuration keys for topics.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"cleanup.policy", kList, "delete", kMedium, kDynamic, ListOf("compact,delete", kMayBeEmpty), kHonoured, kPublic,
  "What happens to old segments: delete, compact, both, or nothing."},
 {"compression.gzip.level", kInt, "-1", kMedium, kDynamic, GzipLevel(), kHonoured, kPublic,

@@ -1,4 +1,5 @@
-// Kafka's configuration: transactions and idempotent producers. Included by config_def.cc; ConfigKey in config_def.h says what the columns are.
+// Apache Kafka's broker keys for transactions and idempotent producers.
+// This file is included by config_def.cc, whose struct Line defines the columns.
 {"producer.id.expiration.ms", kInt, "86400000", kLow, kClusterWide, AtLeast("1"), kHonoured, kPublic,
  "How long the state of a silent producer is kept."},
 {"producer.id.expiration.check.interval.ms", kInt, "600000", kLow, kReadOnly, AtLeast("1"), kHonoured, kInternal,

@@ -52,14 +52,14 @@ StatusOr<ProtocolMap> ParseProtocolMap(const EffectiveValues& values,
     }
     map[Upper(JavaTrim(entry.substr(0, colon)))] = *known;
   }
-  // As Kafka does: with no map of their own, controller listeners speak plain text.
+  // As in Apache Kafka, controller listeners default to PLAINTEXT if the map is not set.
   if (values.Set(kKey) == nullptr) {
     for (const std::string& name : controller_names) map.emplace(name, SecurityProtocol::kPlaintext);
   }
   return map;
 }
 
-// "NAME://host:port", "NAME://[::1]:port", "NAME://:port"
+// Parses a listener of the form "NAME://host:port", "NAME://[::1]:port" or "NAME://:port".
 StatusOr<ListenerConfig> ParseListener(std::string_view key, std::string_view text, const ProtocolMap& map) {
   const auto refuse = [&](std::string_view why) {
     return MakeStatus(StatusCode::kInvalidArgument, "Invalid value {} for configuration {}: {}", text, key,
@@ -112,7 +112,7 @@ StatusOr<std::vector<ListenerConfig>> ParseListenerList(const EffectiveValues& v
   return listeners;
 }
 
-// "listener.name.<name>.<key>", or else the key itself.
+// Returns the value of "listener.name.<listener>.<key>", or the value of `key` if that is not set.
 int64_t OverriddenInt(const EffectiveValues& values, const std::string& listener, std::string_view key) {
   const std::string* own = values.Set(fmt::format("listener.name.{}.{}", LowerCase(listener), key));
   if (own == nullptr) return values.Int(key);
@@ -268,7 +268,7 @@ StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const No
   DOHLE_RETURN_IF_ERROR(ReadAdvertised(values, map, config));
   ReplaceControllerWildcards(values, config);
   if (roles.broker) DOHLE_RETURN_IF_ERROR(ChooseInterBroker(values, config));
-  // A controller alone has none of its own: it is where it looks after brokers (failure_detector.h).
+  // A controller-only node has no inter-broker listener, but FailureDetector probes brokers on this one.
   if (const auto name = values.OptionalString("inter.broker.listener.name"); name && !roles.broker)
     config.inter_broker_listener = Upper(*name);
   return config;

@@ -1,5 +1,7 @@
-// Listeners: `listeners`, `advertised.listeners`, `listener.security.protocol.map` and what belongs to them.
-// Pure; any thread.
+// Parses and validates listeners, advertised.listeners, listener.security.protocol.map and the related
+// settings.
+//
+// The functions are pure and may be called on any thread.
 #pragma once
 
 #include <cstdint>
@@ -12,38 +14,46 @@
 
 namespace dohle::server {
 
-// The numbers are the protocol's (SecurityProtocol ids in registrations).
+// The values are the SecurityProtocol ids that registration requests carry.
 enum class SecurityProtocol : int16_t { kPlaintext = 0, kSsl = 1, kSaslPlaintext = 2, kSaslSsl = 3 };
 std::string_view Name(SecurityProtocol protocol);
 
 struct ListenerConfig {
-  std::string name;        // upper case, as Kafka normalises it
-  env::Endpoint endpoint;  // empty host: all addresses; port 0: the system chooses
+  // The name, normalized to upper case as in Apache Kafka.
+  std::string name;
+  // An empty host means all interfaces, and port 0 lets the system choose a port.
+  env::Endpoint endpoint;
   SecurityProtocol protocol = SecurityProtocol::kPlaintext;
-  int32_t max_connections = INT32_MAX;  // "listener.name.<name>.max.connections", or else max.connections
-  int32_t max_connection_creation_rate = INT32_MAX;  // a second; likewise
+  // The value of listener.name.<name>.max.connections, or of max.connections if that is not set.
+  int32_t max_connections = INT32_MAX;
+  // The connections per second. Like `max_connections`, this falls back to the key without a prefix.
+  int32_t max_connection_creation_rate = INT32_MAX;
 };
 
 struct ListenersConfig {
-  std::vector<ListenerConfig> broker;      // what clients and brokers connect to
-  std::vector<ListenerConfig> controller;  // what quorum members and brokers reach the controller by
-  // What metadata tells clients: one for each entry of `broker` or fewer. An empty host is to be replaced by
-  // the name of this machine, port 0 by the port that was bound.
+  std::vector<ListenerConfig> broker;      // The listeners for clients and replica fetchers.
+  std::vector<ListenerConfig> controller;  // The controller listeners, for quorum members and brokers.
+  // The endpoints that clients learn from the metadata, at most one for each entry of `broker`. The caller
+  // must replace an empty host with the name of this machine, and port 0 with the bound port.
   std::vector<ListenerConfig> advertised;
-  // The same for the controller listeners, as registrations carry them.
+  // The advertised endpoints of the controller listeners, which follow the same rules.
   std::vector<ListenerConfig> advertised_controller;
-  std::string inter_broker_listener;  // the name of one of `broker`; "" without the broker role
+  // The name of one of the `broker` listeners. On a controller-only node, it names the listener on which
+  // brokers are probed, and it is empty unless inter.broker.listener.name is set.
+  std::string inter_broker_listener;
   std::vector<std::string> controller_listener_names;
 };
 
-// What a node is (process.roles).
+// The roles of a node (process.roles).
 struct NodeRoles {
   bool broker = true;
   bool controller = true;
-  bool standalone = false;  // the whole quorum: needs no controller listener if it is a broker, too
+  // True if the node forms a quorum on its own. If it is also a broker, it needs no controller listener.
+  bool standalone = false;
 };
 
-// Reads them all and checks that they fit together. kInvalidArgument with a sentence that names the key.
+// Parses all listener settings and checks that they are consistent. Returns kInvalidArgument with a message
+// that names the offending key. Only PLAINTEXT listeners are accepted.
 StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const NodeRoles& roles);
 
 }  // namespace dohle::server

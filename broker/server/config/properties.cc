@@ -12,7 +12,7 @@ std::string_view SkipBlanks(std::string_view text) {
   return text;
 }
 
-// Takes one line off `text`, without its end.
+// Removes the first line from `text`, and returns it without its line terminator.
 std::string_view TakeLine(std::string_view& text) {
   const size_t end = text.find_first_of("\r\n");
   const std::string_view line = text.substr(0, end);
@@ -50,7 +50,7 @@ void AppendUtf8(uint32_t code, std::string& out) {
   }
 }
 
-// Four hexadecimal digits at the start of `text`.
+// Parses four hexadecimal digits at the start of `text`.
 std::optional<uint32_t> HexUnit(std::string_view text) {
   if (text.size() < 4) return std::nullopt;
   uint32_t value = 0;
@@ -70,7 +70,8 @@ std::optional<uint32_t> HexUnit(std::string_view text) {
   return value;
 }
 
-// Decodes \uXXXX, where `text` begins after the 'u', and a low surrogate that follows. The characters used.
+// Decodes a \uXXXX escape, and a low surrogate if one follows. `text` begins after the 'u'. Returns the
+// number of characters that were consumed, or nullopt if the escape is malformed.
 std::optional<size_t> DecodeUnicode(std::string_view text, std::string& out) {
   const auto unit = HexUnit(text);
   if (!unit) return std::nullopt;
@@ -86,7 +87,7 @@ std::optional<size_t> DecodeUnicode(std::string_view text, std::string& out) {
   return size_t{4};
 }
 
-// Nothing if a \u is malformed.
+// Replaces the escapes in `text`. Returns nullopt if a \u escape is malformed.
 std::optional<std::string> Unescape(std::string_view text) {
   std::string out;
   for (size_t i = 0; i < text.size(); ++i) {
@@ -121,7 +122,7 @@ std::optional<std::string> Unescape(std::string_view text) {
   return out;
 }
 
-// Where the key ends: the first unescaped separator or blank.
+// Returns the end of the key, which is the position of the first unescaped separator or blank.
 size_t KeyEnd(std::string_view line) {
   for (size_t i = 0; i < line.size(); ++i) {
     if (line[i] == '\\') {

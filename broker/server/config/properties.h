@@ -1,4 +1,6 @@
-// server.properties: the format of java.util.Properties. Pure; any thread.
+// Parses server.properties, which has the format of java.util.Properties.
+//
+// The functions are pure and may be called on any thread.
 #pragma once
 
 #include <span>
@@ -10,12 +12,14 @@
 
 namespace dohle::server {
 
-// Larger files are refused: what is this big is no configuration.
+// Larger files are rejected, because they are unlikely to be configuration files.
 inline constexpr size_t kMaxPropertiesBytes = size_t{1} << 20;
 
-// Comments (# !), separators (= : white space), escapes (\t \n \r \f \uXXXX), continuation lines; of a key
-// that comes twice the later counts. Bytes above 0x7f are taken as they are (UTF-8), where Java reads
-// Latin-1. kInvalidArgument names the line.
+// Parses the text of a properties file. Supports comments (# and !), separators (=, : and whitespace),
+// escapes (\t, \n, \r, \f and \uXXXX) and continuation lines. If a key is repeated, its last value is used.
+// Non-ASCII bytes are kept unchanged as UTF-8, whereas Java reads them as Latin-1.
+//
+// Returns kInvalidArgument if the text is too large, or with the line number if an entry is malformed.
 StatusOr<ConfigMap> ParseProperties(std::string_view text);
 
 // One entry of a properties file.
@@ -30,7 +34,8 @@ struct PropertyLine {
 // repeated and malformed ones. Returns kInvalidArgument only if the file is too large.
 StatusOr<std::vector<PropertyLine>> ParsePropertyLines(std::string_view text);
 
-// Applies "key=value" texts (of --override) in order. kInvalidArgument if one has no '=' or no key.
+// Applies the "key=value" arguments of --override to `properties`, in order. Returns kInvalidArgument if an
+// argument has no '=' or an empty key.
 Status ApplyOverrides(std::span<const std::string> overrides, ConfigMap& properties);
 
 }  // namespace dohle::server

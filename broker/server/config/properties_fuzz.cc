@@ -1,4 +1,4 @@
-// Any bytes as server.properties: no crash, and what was accepted gives the same configuration twice.
+// Checks that arbitrary bytes in server.properties cause no crash when they are parsed, loaded and described.
 #include "broker/server/config/broker_config.h"
 #include "broker/server/config/config_view.h"
 #include "broker/server/config/properties.h"

@@ -43,7 +43,7 @@ TEST(Properties, ContinuationAndEscapes) {
                           Pair("plain", "\xc3\xbc"), Pair("umlaut", "\xc3\xbc")));
 }
 
-TEST(Properties, LaterWins) {
+TEST(Properties, LastValueOfRepeatedKeyIsUsed) {
   const auto parsed = ParseProperties("a=1\na=2\n");
   ASSERT_TRUE(parsed.ok());
   EXPECT_THAT(*parsed, ElementsAre(Pair("a", "2")));
@@ -55,7 +55,9 @@ TEST(Properties, MalformedUnicodeNamesTheLine) {
   EXPECT_EQ(Message(parsed.status()), "line 3: malformed \\uxxxx escape; it takes four hexadecimal digits");
 }
 
-TEST(Properties, IsBounded) { EXPECT_FALSE(ParseProperties(std::string(kMaxPropertiesBytes + 1, 'a')).ok()); }
+TEST(Properties, RejectsOversizedFile) {
+  EXPECT_FALSE(ParseProperties(std::string(kMaxPropertiesBytes + 1, 'a')).ok());
+}
 
 TEST(Properties, Overrides) {
   ConfigMap properties{{"a", "1"}, {"b", "2"}};

@@ -15,7 +15,8 @@ struct Synonym {
   std::string_view broker_key;
 };
 
-// org.apache.kafka.server.config.ServerTopicConfigSynonyms, without those that have several broker keys.
+// The pairs of org.apache.kafka.server.config.ServerTopicConfigSynonyms, except for the topic keys that have
+// several broker keys.
 constexpr Synonym kSynonyms[] = {
     {"cleanup.policy", "log.cleanup.policy"},
     {"compression.gzip.level", "compression.gzip.level"},
@@ -63,7 +64,7 @@ int64_t FlushMs(const EffectiveValues& broker) {
   return exact ? *exact : broker.Int("log.flush.scheduler.interval.ms");
 }
 
-// Sets what `values` say and leaves the rest as it is.
+// Copies valid topic settings into typed fields. A field is unchanged if its key is missing or invalid.
 class Reader {
  public:
   explicit Reader(const ConfigMap& values) {

@@ -1,5 +1,7 @@
-// The configuration of one topic, typed: its overrides over what the broker's log.* keys say. Pure; any
-// thread.
+// The typed configuration of a topic. It consists of the topic's own settings and the defaults from the
+// broker's configuration.
+//
+// The functions are pure and may be called on any thread.
 #pragma once
 
 #include <cstdint>
@@ -12,11 +14,12 @@
 
 namespace dohle::server {
 
-// Names and units are Kafka's; -1 for retention means without limit.
+// The fields have the names and units of Kafka's topic keys. A retention of -1 means no limit.
 struct TopicConfig {
   bool cleanup_compact = false;
   bool cleanup_delete = true;
-  std::string compression_type = "producer";  // producer, uncompressed, gzip, snappy, lz4, zstd
+  // One of producer, uncompressed, gzip, snappy, lz4 and zstd.
+  std::string compression_type = "producer";
   int32_t compression_gzip_level = -1;
   int32_t compression_lz4_level = 9;
   int32_t compression_zstd_level = 3;
@@ -38,7 +41,7 @@ struct TopicConfig {
   bool preallocate = false;
   int64_t retention_bytes = -1;
   int64_t retention_ms = 604800000;
-  int32_t segment_bytes = 1073741824;  // internal.segment.bytes counts when it is set
+  int32_t segment_bytes = 1073741824;  // internal.segment.bytes overrides segment.bytes if it is set.
   int32_t segment_index_bytes = 10485760;
   int64_t segment_jitter_ms = 0;
   int64_t segment_ms = 604800000;
@@ -47,22 +50,23 @@ struct TopicConfig {
   friend bool operator==(const TopicConfig&, const TopicConfig&) = default;
 };
 
-// The value that a topic without overrides has for each topic key; null values are absent.
+// Returns the value of each topic key for a topic that has no settings of its own. Null values are omitted.
 ConfigMap TopicDefaults(const EffectiveValues& broker);
 
-// The same, typed.
+// Returns the same defaults as a TopicConfig.
 TopicConfig DefaultTopicConfig(const EffectiveValues& broker);
 
 // Applies the stored settings of a topic to `defaults`. Unknown keys and invalid values are skipped. If an
 // invalid value concerns retention or compaction, the result neither deletes nor compacts records.
 TopicConfig WithOverrides(TopicConfig defaults, const ConfigMap& overrides);
 
-// What CreateTopics and AlterConfigs check before a topic gets `overrides` (all of them, not only what
-// changes). kInvalidArgument with Kafka's message, for INVALID_CONFIG.
+// Validates the complete set of settings that a topic would have after CreateTopics or AlterConfigs. Returns
+// kInvalidArgument with Apache Kafka's message, which the caller reports as INVALID_CONFIG.
 Status ValidateTopicOverrides(const ConfigMap& overrides, const EffectiveValues& broker);
 
-// The broker key that a topic key defaults to, most preferred first ("retention.ms": "log.retention.ms",
-// "log.retention.minutes", "log.retention.hours"); none for keys that only topics have.
+// Returns the broker keys that provide the default of a topic key, in order of decreasing precedence. For
+// example, "retention.ms" yields "log.retention.ms", "log.retention.minutes" and "log.retention.hours". The
+// result is empty if the key exists only for topics.
 std::vector<std::string_view> BrokerSynonymsOfTopicKey(std::string_view topic_key);
 
 }  // namespace dohle::server
