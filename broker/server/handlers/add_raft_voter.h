@@ -1,4 +1,4 @@
-// AddRaftVoter (key 80, KIP-853).
+// Serves AddRaftVoter (key 80), which adds a voter to the metadata quorum (KIP-853).
 #pragma once
 
 #include "lib/env/task.h"

@@ -196,7 +196,7 @@
 namespace dohle::server {
 namespace {
 
-// An API with the listeners that it is served on, a set of kafka::kOnBroker and kOnController.
+// One API of the table. `listeners` is a bit set of kafka::kOnBroker and kafka::kOnController.
 struct Row {
   ServedApi on_broker;
   ServedApi on_controller;
@@ -241,8 +241,8 @@ Row ForwardPartOf() {
   return row;
 }
 
-// librdkafka takes a broker that doesn't announce Produce 0 for one without compression (KAFKA-18659): Kafka
-// announces what it doesn't serve, and so do we.
+// librdkafka assumes that a broker lacks compression support unless it reports Produce version 0
+// (KAFKA-18659). Like Apache Kafka, Dohle therefore reports versions that it does not serve.
 Row ServeProduce() {
   Row row = Serve<ProduceHandler>();
   row.on_broker.announced_versions.min = 0;

@@ -1,5 +1,5 @@
-// The one table of the APIs that this node serves, with the listeners that it serves them on. What is not in
-// it is neither served nor announced.
+// The table of all APIs that a node serves, and of the listeners on which it serves them. An API that is not
+// in the table is neither served nor reported by ApiVersions.
 #pragma once
 
 #include <vector>
@@ -8,6 +8,7 @@
 
 namespace dohle::server {
 
+// Returns the APIs that are served on listeners of the given role.
 std::vector<ServedApi> ServedApis(ListenerRole role);
 
 }  // namespace dohle::server

@@ -15,9 +15,8 @@ const kafka::ApiInfo* InfoOf(kafka::ApiKey key) {
   return found == kafka::kApis.end() ? nullptr : found;
 }
 
-// An API that is served at all is served in every version that Kafka 4.3.1 announces, and in no other.
-// An API that is served at all is served in every version that Kafka 4.3.1 announces, and in no other, and on
-// no listener on which Kafka doesn't serve it.
+// Checks that each served API supports exactly the versions that Apache Kafka 4.3.1 reports, and that it is
+// only served on listeners on which Apache Kafka serves it.
 void ExpectServedAsKafkaDoes(ListenerRole role, uint8_t listener) {
   ASSERT_FALSE(ServedApis(role).empty());
   for (const ServedApi& served : ServedApis(role)) {
@@ -27,7 +26,7 @@ void ExpectServedAsKafkaDoes(ListenerRole role, uint8_t listener) {
     const auto newest = static_cast<int16_t>(info->versions.max - (info->latest_version_unstable ? 1 : 0));
     EXPECT_EQ(served.versions.min, info->versions.min);
     EXPECT_EQ(served.versions.max, newest);
-    // KAFKA-18659: old librdkafka must see Produce 0.
+    // Old versions of librdkafka require Produce version 0 to be reported (KAFKA-18659).
     const int16_t oldest_announced = served.key == kafka::ApiKey::kProduce ? int16_t{0} : info->versions.min;
     EXPECT_EQ(served.announced_versions.min, oldest_announced);
     EXPECT_EQ(served.announced_versions.max, newest);
@@ -40,7 +39,7 @@ TEST(ServedApisTest, AreServedInKafkasVersions) {
   ExpectServedAsKafkaDoes(ListenerRole::kController, kafka::kOnController);
 }
 
-// What a quorum and its brokers need of a controller (KIP-595, KIP-631, KIP-853).
+// The quorum and the brokers need every controller-only API (KIP-595, KIP-631, KIP-853).
 TEST(ServedApisTest, ControllersServeTheQuorum) {
   const std::vector<ServedApi> apis = ServedApis(ListenerRole::kController);
   for (const kafka::ApiInfo& info : kafka::kApis) {

@@ -1,4 +1,4 @@
-// AllocateProducerIds (key 67): a block of producer ids for a broker (KIP-730).
+// Serves AllocateProducerIds (key 67), which assigns a block of producer ids to a broker (KIP-730).
 #pragma once
 
 #include "lib/env/task.h"

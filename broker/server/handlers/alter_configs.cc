@@ -36,7 +36,7 @@ env::Task<StatusOr<AlterConfigsResponse>> AskController(RequestContext& context,
   if (!context.services.controller_channel.is_local() &&
       context.dispatcher->role() == ListenerRole::kBroker) {
     StatusOr<AlterConfigsResponse> forwarded = co_await ForwardPart<AlterConfigsResponse>(context, request);
-    // Aborted: this node has become the active controller meanwhile.
+    // kAborted means that this node has become the active controller in the meantime.
     if (!absl::IsAborted(forwarded.status())) co_return forwarded;
   }
   co_return co_await context.services.controller.AlterConfigs(request);

@@ -1,5 +1,5 @@
-// AlterConfigs (key 33): replaces a resource's whole configuration; clients should use
-// IncrementalAlterConfigs.
+// Serves AlterConfigs (key 33), which replaces the whole dynamic configuration of a resource. Clients should
+// prefer IncrementalAlterConfigs.
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,5 @@
-// AlterPartition (key 56): a leader asks for another ISR (KIP-497).
+// Serves AlterPartition (key 56), with which a partition leader asks the controller to change the ISR
+// (KIP-497).
 #pragma once
 
 #include "lib/env/task.h"

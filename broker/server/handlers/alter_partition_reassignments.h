@@ -1,4 +1,4 @@
-// AlterPartitionReassignments (key 45, KIP-455).
+// Serves AlterPartitionReassignments (key 45), which starts or cancels replica reassignments (KIP-455).
 #pragma once
 
 #include "lib/env/task.h"

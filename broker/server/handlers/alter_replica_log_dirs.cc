@@ -54,7 +54,8 @@ env::Task<ErrorCode> Move(const Services& services, TopicPartition name, Destina
   const replica::TopicIdPartition id{topic->id, name.partition};
   const Status moved = co_await services.replicas.MoveTo(id, destination.directory_id);
   if (moved.ok()) co_return ErrorCode::kNone;
-  // kafka-reassign-partitions asks until it is there; what lies in a directory that is offline won't be.
+  // kafka-reassign-partitions retries REPLICA_NOT_AVAILABLE until the replica exists. A replica in an offline
+  // directory will never appear, so it needs a different error.
   const bool lost =
       registration->HasReplica(services.node_id) && !services.replicas.offline_directories()->paths.empty();
   const bool not_yet = absl::IsUnavailable(moved) && !lost;

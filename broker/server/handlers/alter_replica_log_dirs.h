@@ -1,4 +1,4 @@
-// AlterReplicaLogDirs (key 34): moves replicas between the log directories of this broker (KIP-113).
+// Serves AlterReplicaLogDirs (key 34), which moves replicas between this broker's log directories (KIP-113).
 #pragma once
 
 #include "lib/env/task.h"

@@ -22,11 +22,11 @@ using kafka::ApiVersionsRequest;
 using kafka::ApiVersionsResponse;
 
 constexpr int16_t kFirstVersionWithSoftwareName = 3;
-// Below this version a supported feature whose minimum is 0 must be left out: old clients take 0 for
-// malformed (KAFKA-17011).
+// Earlier versions must omit a supported feature whose minimum level is 0, because old clients reject that
+// level as malformed (KAFKA-17011).
 constexpr int16_t kFirstVersionWithZeroMinimum = 4;
 
-// KIP-511: [a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?
+// Returns whether `name` matches the pattern of KIP-511: [a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?
 bool IsSoftwareName(std::string_view name) {
   const auto alphanumeric = [](char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0; };
   if (name.empty() || !alphanumeric(name.front()) || !alphanumeric(name.back())) return false;

@@ -1,4 +1,5 @@
-// ApiVersions (key 18): what this broker serves, and the features of the cluster.
+// Serves ApiVersions (key 18), which reports the API versions that this listener serves, and the supported
+// and finalized features.
 #pragma once
 
 #include "lib/env/task.h"

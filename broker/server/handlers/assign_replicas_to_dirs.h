@@ -1,4 +1,5 @@
-// AssignReplicasToDirs (key 73): in which log directories a broker keeps its replicas (KIP-858).
+// Serves AssignReplicasToDirs (key 73), with which a broker reports the log directories of its replicas to
+// the controller (KIP-858).
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,5 @@
-// BeginQuorumEpoch (key 53): a new leader of the metadata quorum makes itself known (KIP-595).
+// Serves BeginQuorumEpoch (key 53), with which a new leader of the metadata quorum announces its election
+// (KIP-595).
 #pragma once
 
 #include "lib/env/task.h"

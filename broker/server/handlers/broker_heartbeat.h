@@ -1,4 +1,5 @@
-// BrokerHeartbeat (key 63): a broker that is alive, or wants to leave (KIP-631).
+// Serves BrokerHeartbeat (key 63), with which a broker renews its session or requests a controlled shutdown
+// (KIP-631).
 #pragma once
 
 #include "lib/env/task.h"

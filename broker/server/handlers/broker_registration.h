@@ -1,4 +1,4 @@
-// BrokerRegistration (key 62): a broker that has started (KIP-631).
+// Serves BrokerRegistration (key 62), with which a broker registers with the active controller (KIP-631).
 #pragma once
 
 #include "lib/env/task.h"

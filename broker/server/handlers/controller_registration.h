@@ -1,4 +1,5 @@
-// ControllerRegistration (key 70): a controller that isn't the active one (KIP-919).
+// Serves ControllerRegistration (key 70), with which a standby controller registers with the active one
+// (KIP-919).
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,4 @@
-// CreatePartitions (key 37): grows topics.
+// Serves CreatePartitions (key 37), which adds partitions to existing topics.
 #pragma once
 
 #include "lib/env/task.h"

@@ -23,7 +23,7 @@ using kafka::CreateTopicsResponse;
 constexpr int16_t kFirstVersionWithConfigs = 5;
 constexpr size_t kMostDescribedAtOnce = 20;
 
-// KIP-525: what the new topic is configured to, as DescribeConfigs would say.
+// Adds the configuration of each new topic to the response, as DescribeConfigs would report it (KIP-525).
 env::Task<void> AddConfigs(RequestContext& context, const CreateTopicsRequest& request,
                            CreateTopicsResponse* response) {
   std::map<std::string_view, const CreateTopicsRequest::CreatableTopic*> asked;
@@ -34,7 +34,7 @@ env::Task<void> AddConfigs(RequestContext& context, const CreateTopicsRequest& r
   for (auto& result : response->topics) {
     const auto topic = asked.find(result.name.view());
     if (result.error_code != 0 || topic == asked.end()) continue;
-    // Many at once would keep everybody else of this thread waiting.
+    // Describing many topics without a pause would block the other connections of this event loop.
     if (pace.IsPauseDue()) co_await env::Yield();
     metadata::ConfigMap overrides;
     for (const auto& config : topic->second->configs) {

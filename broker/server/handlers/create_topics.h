@@ -1,4 +1,5 @@
-// CreateTopics (key 19).
+// Serves CreateTopics (key 19). From version 5 on, the response includes each topic's configuration
+// (KIP-525).
 #pragma once
 
 #include "lib/env/task.h"

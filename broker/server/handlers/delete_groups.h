@@ -1,4 +1,4 @@
-// DeleteGroups (key 42): removes empty groups with their offsets.
+// Serves DeleteGroups (key 42), which deletes empty groups and their committed offsets.
 #pragma once
 
 #include "lib/env/task.h"

@@ -23,7 +23,7 @@ using Asked = DeleteRecordsRequest::DeleteRecordsPartition;
 using Answer = DeleteRecordsResponse::DeleteRecordsPartitionResult;
 
 constexpr int64_t kInvalidLowWatermark = -1;
-constexpr size_t kMostAtOnce = 1000;  // partitions
+constexpr size_t kMostAtOnce = 1000;  // The maximum number of partitions that are processed concurrently.
 
 env::Task<void> AnswerOne(RequestContext& context, std::string_view topic, const Asked& asked,
                           absl::Duration timeout, Answer* into) {
@@ -61,7 +61,8 @@ env::Task<void> AnswerOne(RequestContext& context, std::string_view topic, const
 
 }  // namespace
 
-// All at once: each waits until its followers have heard of it, which they may only after a long poll.
+// The partitions are processed concurrently. Each one waits until its followers have reported the new log
+// start offset, which can take as long as a follower's long poll.
 env::Task<DeleteRecordsResponse> DeleteRecordsHandler::Handle(RequestContext& context,
                                                               const DeleteRecordsRequest& request) {
   struct Place {

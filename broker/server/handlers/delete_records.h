@@ -1,4 +1,4 @@
-// DeleteRecords (key 21): moves the start of a partition's log.
+// Serves DeleteRecords (key 21), which advances the log start offset of partitions.
 #pragma once
 
 #include "lib/env/task.h"

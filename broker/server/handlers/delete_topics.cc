@@ -38,7 +38,7 @@ env::Task<DeleteTopicsResponse> DeleteTopicsHandler::Handle(RequestContext& cont
                                                             const DeleteTopicsRequest& request) {
   context.AllowNext();
   if (!context.services.config.delete_topic_enable) {
-    // Versions below 3 know no TOPIC_DELETION_DISABLED.
+    // TOPIC_DELETION_DISABLED was introduced in version 3.
     const auto error = context.api_version < 3 ? kafka::ErrorCode::kInvalidRequest
                                                : kafka::ErrorCode::kTopicDeletionDisabled;
     co_return RefuseAll(request, error, "Topic deletion is disabled.");

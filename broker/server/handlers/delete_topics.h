@@ -1,4 +1,4 @@
-// DeleteTopics (key 20), by name or by id.
+// Serves DeleteTopics (key 20), which deletes topics by name or by id.
 #pragma once
 
 #include "lib/env/task.h"

@@ -16,7 +16,7 @@
 namespace dohle::server {
 namespace {
 
-// KIP-919: which endpoints are asked for.
+// The endpoint types that a request can ask for (KIP-919).
 constexpr int8_t kBrokers = 1;
 constexpr int8_t kControllers = 2;
 

@@ -1,4 +1,5 @@
-// DescribeCluster (key 60, KIP-700).
+// Serves DescribeCluster (key 60, KIP-700). It lists the brokers on a broker listener, and the controllers on
+// a controller listener (KIP-919).
 #pragma once
 
 #include "lib/env/task.h"

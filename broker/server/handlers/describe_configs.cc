@@ -47,7 +47,7 @@ void Refuse(ErrorCode error, const std::string& message, Result* result) {
   result->error_message = kafka::Text(Abbreviate(message));
 }
 
-// The broker id that a BROKER resource names; nothing if it is no number.
+// Parses the name of a BROKER resource. Returns nullopt if it is not an integer.
 std::optional<int32_t> BrokerId(std::string_view name) {
   int32_t id = 0;
   const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), id);
@@ -55,7 +55,8 @@ std::optional<int32_t> BrokerId(std::string_view name) {
   return id;
 }
 
-// `or_what`: what else than this broker's id may stand there.
+// Returns whether `name` is this broker's id, and otherwise stores an error in `result`. `or_what` is added
+// to the error message to name the other valid values.
 bool NamesThisBroker(const RequestContext& context, std::string_view name, std::string_view or_what,
                      Result* result) {
   const auto id = BrokerId(name);

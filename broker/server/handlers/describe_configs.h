@@ -1,4 +1,4 @@
-// DescribeConfigs (key 32): configurations with their sources and synonyms (KIP-226).
+// Serves DescribeConfigs (key 32), which returns settings with their sources and synonyms (KIP-226).
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,4 @@
-// DescribeGroups (key 15): state and members of classic groups.
+// Serves DescribeGroups (key 15), which returns the state and the members of classic groups.
 #pragma once
 
 #include "lib/env/task.h"

@@ -72,7 +72,7 @@ env::Task<Response> DescribeLogDirsHandler::Handle(RequestContext& context,
       described.offset_lag = lag;
       described.is_future_key = future;
     };
-    // A current replica lacks nothing between its high watermark and what it must reach.
+    // The offset lag of a current replica is 0, because its log end offset is never below its high watermark.
     for (const replica::PartitionSummary& partition : directory.partitions) {
       if (slice.IsOver()) co_await slice.Pause();
       add(partition.partition, partition.size_bytes, 0, false);

@@ -1,4 +1,5 @@
-// DescribeLogDirs (key 35): which replica takes how much of which log directory.
+// Serves DescribeLogDirs (key 35), which returns the capacity of each log directory and the sizes of its
+// replicas.
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,4 @@
-// DescribeProducers (key 61, KIP-664): the producers that a partition remembers.
+// Serves DescribeProducers (key 61), which returns the producer state of partitions (KIP-664).
 #pragma once
 
 #include "lib/env/task.h"

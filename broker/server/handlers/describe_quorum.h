@@ -1,4 +1,5 @@
-// DescribeQuorum (key 55, KIP-595): the metadata quorum.
+// Serves DescribeQuorum (key 55), which returns the leader, the voters and the observers of the metadata
+// quorum (KIP-595).
 #pragma once
 
 #include "lib/env/task.h"

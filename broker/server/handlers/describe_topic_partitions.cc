@@ -44,7 +44,7 @@ Response::DescribeTopicPartitionsResponsePartition Describe(
   partition.eligible_leader_replicas = Plain(registration.elr);
   partition.last_known_elr = Plain(registration.last_known_elr);
   partition.offline_replicas = OfflineReplicas(image, registration, listener);
-  // No error, unlike Metadata.
+  // Unlike Metadata, this API reports no error code if the leader is unavailable.
   const metadata::BrokerRegistration* leader = image.cluster.Broker(registration.leader);
   if (leader == nullptr || EndpointFor(*leader, listener) == nullptr) partition.leader_id = kNoNode.value();
   return partition;
@@ -80,7 +80,7 @@ Response::DescribeTopicPartitionsResponseTopic Refuse(std::string_view name) {
   return refused;
 }
 
-// Kafka's answer to a request that is refused as a whole.
+// Builds the response that Apache Kafka sends when it rejects the whole request.
 Response RefuseAll(const DescribeTopicPartitionsRequest& request) {
   Response response;
   for (const auto& topic : request.topics) {

@@ -1,4 +1,4 @@
-// DescribeTopicPartitions (key 75, KIP-966): partitions in pages.
+// Serves DescribeTopicPartitions (key 75), which returns partition metadata with pagination (KIP-966).
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,4 @@
-// ElectLeaders (key 43): preferred or unclean election (KIP-460).
+// Serves ElectLeaders (key 43), which triggers preferred or unclean leader elections (KIP-460).
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,5 @@
-// EndQuorumEpoch (key 54): the leader of the metadata quorum resigns (KIP-595).
+// Serves EndQuorumEpoch (key 54), with which the leader of the metadata quorum announces its resignation
+// (KIP-595).
 #pragma once
 
 #include "lib/env/task.h"

@@ -22,7 +22,7 @@ namespace {
 using kafka::EnvelopeResponse;
 using kafka::ErrorCode;
 
-constexpr size_t kSizeBytes = 4;  // before an answer
+constexpr size_t kSizeBytes = 4;  // The length of the size prefix of a response.
 
 EnvelopeResponse Refuse(ErrorCode error) {
   EnvelopeResponse refused;
@@ -31,7 +31,7 @@ EnvelopeResponse Refuse(ErrorCode error) {
   return refused;
 }
 
-// What is wrong with it, kNone if nothing is. `host`: the client's.
+// Validates the envelope, and stores the client's address in `host`. Returns kNone if the envelope is valid.
 ErrorCode Check(const RequestContext& context, const kafka::EnvelopeRequest& request, std::string* host) {
   kafka::DefaultPrincipalData principal;
   const bool known = request.request_principal &&
@@ -56,7 +56,7 @@ env::Task<EnvelopeResponse> EnvelopeHandler::Handle(RequestContext& context,
   ConnectionInfo client;
   const ErrorCode problem = Check(context, request, &client.client_host);
   if (problem != ErrorCode::kNone) co_return Refuse(problem);
-  // The broker looks for the one that is.
+  // NOT_CONTROLLER makes the broker look for the active controller and retry.
   if (!context.services.controller.is_active()) co_return Refuse(ErrorCode::kNotController);
   client.client_address = "/" + client.client_host;
   client.listener_name = context.connection.listener_name;
@@ -71,7 +71,7 @@ env::Task<EnvelopeResponse> EnvelopeHandler::Handle(RequestContext& context,
   if (std::find(errors.begin(), errors.end(), Code(ErrorCode::kNotController)) != errors.end()) {
     co_return Refuse(ErrorCode::kNotController);
   }
-  // None of these answers is spliced together.
+  // Forwardable APIs never return records, so the whole response is in `bytes`.
   DOHLE_CHECK(answer->splices.empty());
   EnvelopeResponse response;
   response.response_data = kafka::Text(answer->bytes.substr(kSizeBytes));

@@ -1,4 +1,5 @@
-// Envelope (key 58): a client's request that a broker hands on to the active controller (KIP-590).
+// Serves Envelope (key 58), which carries a client request that a broker forwards to the active controller
+// (KIP-590).
 #pragma once
 
 #include "lib/env/task.h"

@@ -41,16 +41,16 @@ constexpr int16_t kFirstVersionWithReplicaState = 15;
 constexpr int16_t kFirstVersionWithNodeEndpoints = 16;
 constexpr int8_t kReadCommitted = 1;
 
-// One partition on its way through a fetch.
+// The state of one partition while a Fetch request is served.
 struct Item {
   FetchPartitionRequest request;
   std::shared_ptr<replica::Partition> partition;
   ErrorCode error = ErrorCode::kNone;
   FetchedPartition fetched;
-  NodeId read_from = kNoNode;  // the replica to read from instead
+  NodeId read_from = kNoNode;  // The preferred read replica, if it is another broker.
 };
 
-// What quotas and partitions count by.
+// Returns the monotonic time in milliseconds, which replication quotas and partitions use.
 int64_t MonotonicMs(const RequestContext& context) {
   return context.services.env.clock.Now().nanoseconds() / 1'000'000;
 }
@@ -72,7 +72,8 @@ FetchReader ReaderOf(const RequestContext& context, const FetchRequest& request)
   return reader;
 }
 
-// Who leads what isn't here.
+// Records the current leader of a partition that has no replica on this broker, for the leader hint
+// (KIP-951).
 void NoteLeader(const metadata::MetadataImage& image, Item* item, const FetchPartitionKey& key,
                 bool uses_topic_ids) {
   const metadata::TopicImage* topic =
@@ -132,7 +133,8 @@ env::Task<void> Resolve(const RequestContext& context, std::vector<FetchPartitio
   }
 }
 
-// What the session fetches from here no more is not to wake it.
+// Unregisters `listener` from the partitions that the request removes from its session, so that they no
+// longer wake its long polls.
 env::Task<void> StopTelling(const RequestContext& context, const FetchRequest& request, bool uses_topic_ids,
                             std::shared_ptr<replica::FetchListener> listener) {
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
@@ -146,7 +148,7 @@ env::Task<void> StopTelling(const RequestContext& context, const FetchRequest& r
   }
 }
 
-// What the client is to leave out of a read-committed view; null in every other view.
+// Adds the aborted transactions that a read_committed consumer must skip.
 void AddAborted(const FetchedPartition& fetched, FetchResponse::PartitionData* data) {
   data->aborted_transactions.emplace();
   for (const storage::AbortedTransaction& aborted : fetched.aborted) {
@@ -170,7 +172,7 @@ ErrorCode ErrorOf(const FetchedPartition& fetched) {
     case FetchProblem::kOffsetOutOfRange:
       return ErrorCode::kOffsetOutOfRange;
     case FetchProblem::kStorage:
-      // Bytes that can be read and make no sense: Kafka's error for what a client can only skip.
+      // The disk works but the data is corrupt. CORRUPT_MESSAGE shows the client that a retry will not help.
       if (absl::IsDataLoss(fetched.storage_status) && !env::IsDeviceFailure(fetched.storage_status))
         return ErrorCode::kCorruptMessage;
       return PartitionError(fetched.storage_status);
@@ -178,13 +180,14 @@ ErrorCode ErrorOf(const FetchedPartition& fetched) {
   return ErrorCode::kUnknownServerError;
 }
 
+// The result of one pass over the partitions.
 struct Look {
   int64_t bytes = 0;
-  bool answer_now = false;  // something other than records is to be told
-  bool held_back = false;   // there may be records once the quota allows them
+  bool answer_now = false;  // True if there is something other than records to report immediately.
+  bool held_back = false;   // True if the replication quota has withheld records.
 };
 
-// Sends consumers to a replica that lies nearer; what they would have read here isn't read.
+// Redirects a consumer to a replica in its rack (KIP-392). Redirected partitions are not read here.
 env::Task<void> ChooseReplicas(RequestContext& context, const FetchReader& reader, std::vector<Item>& items) {
   const metadata::ImagePtr image = context.services.metadata.Current();
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
@@ -198,7 +201,7 @@ env::Task<void> ChooseReplicas(RequestContext& context, const FetchReader& reade
     if (chosen == kNoNode || chosen == context.services.node_id) continue;
     const replica::EpochCheck check =
         co_await item.partition->CheckEpochAndBounds(item.request.current_leader_epoch);
-    if (check.problem != FetchProblem::kNone) continue;  // the read will say so
+    if (check.problem != FetchProblem::kNone) continue;  // The subsequent read reports the error.
     item.read_from = chosen;
     item.fetched.high_watermark = check.high_watermark;
     item.fetched.last_stable_offset = check.last_stable_offset;
@@ -206,14 +209,16 @@ env::Task<void> ChooseReplicas(RequestContext& context, const FetchReader& reade
   }
 }
 
-// Of one pass over the partitions.
+// The options for one pass over the partitions.
 struct LookOptions {
   int64_t max_bytes = 0;
-  bool first = false;                                // of this request; later only what has changed is read
-  std::shared_ptr<replica::FetchListener> listener;  // is told of what comes later
+  // True for the first pass of a request. The second pass reads only the partitions that have changed.
+  bool first = false;
+  // The listener that the partitions notify of later changes. May be null.
+  std::shared_ptr<replica::FetchListener> listener;
 };
 
-// Since its partition was read.
+// Returns whether reading the partition again could give a different result.
 bool MayHaveChanged(const Item& item) {
   return item.fetched.held_back || item.fetched.changes != item.partition->changes();
 }
@@ -260,10 +265,11 @@ env::Task<Look> ReadAll(const RequestContext& context, std::vector<Item>& items,
     }
     look.bytes += static_cast<int64_t>(item.fetched.records.length);
     if (item.error != ErrorCode::kNone || item.fetched.diverging_epoch) look.answer_now = true;
-    // What may be sent at a time is less than the client waits for: no later append makes it more.
+    // The read was cut off by a size limit, so waiting for further appends cannot bring it up to min_bytes.
     if (item.fetched.followed && !item.fetched.held_back) look.answer_now = true;
     if (item.fetched.held_back) {
-      // A newer high watermark is of no use to it either: it would ask again with every append.
+      // A throttled follower is not notified of a new high watermark, because it would then fetch again after
+      // every append.
       look.held_back = true;
     } else if (reader.follows() && item.fetched.high_watermark > item.request.high_watermark) {
       look.answer_now = true;
@@ -272,7 +278,8 @@ env::Task<Look> ReadAll(const RequestContext& context, std::vector<Item>& items,
   co_return look;
 }
 
-// How long it is worth waiting: at most until throttled replicas may be copied again.
+// Returns the timeout of the long poll. For a throttled follower, the poll ends when quota is available
+// again.
 absl::Duration PatienceOf(const RequestContext& context, const FetchRequest& request, const Look& look) {
   int64_t wait_ms = request.max_wait_ms;
   if (look.held_back) {
@@ -290,7 +297,7 @@ int64_t LeastBytes(const RequestContext& context, const FetchRequest& request) {
   return std::min<int64_t>(request.min_bytes, MostBytes(context, request));
 }
 
-// In place from the first look on: nothing that comes after it is missed.
+// Creates the long poll. It must exist before the first read, so that no later append is missed.
 FetchPoll BeginPoll(const RequestContext& context, const FetchRequest& request) {
   FetchPoll poll;
   if (request.max_wait_ms > 0) {
@@ -302,7 +309,7 @@ FetchPoll BeginPoll(const RequestContext& context, const FetchRequest& request) 
   return poll;
 }
 
-// Partitions that had nothing for this session when it asked.
+// Appends items for the session's idle partitions that have changed during the long poll.
 env::Task<void> AddChanged(const RequestContext& context, FetchSession& session, std::vector<Item>& items) {
   std::vector<FetchPartitionRequest> changed;
   {
@@ -337,7 +344,8 @@ env::Task<void> ReadOrWait(RequestContext& context, const FetchRequest& request,
     (reader.follows() ? metrics.expired_follower_fetches : metrics.expired_consumer_fetches).Increment();
   }
   if (session != nullptr) co_await AddChanged(context, *session, items);
-  // A replica that was held back may be in sync by now: its session is to hear of what comes later.
+  // A throttled replica may have joined the ISR during the wait, so its session must be registered for later
+  // changes.
   options = {max_bytes, false, session != nullptr ? poll.listener : nullptr};
   co_await ReadAll(context, items, request, reader, options);
 }
@@ -370,7 +378,8 @@ FetchResponse::PartitionData ToAnswer(Item& item, bool read_committed) {
   return data;
 }
 
-// Nothing is to be told of it before it changes. Which replica is the nearest one changes with others.
+// Returns whether the session may treat the partition as idle until it changes. This is not allowed for
+// rack-aware consumers, because their preferred read replica depends on the state of other brokers.
 bool MayRest(const Item& item, const FetchReader& reader) {
   const FetchedPartition& fetched = item.fetched;
   return reader.rack.empty() && item.partition != nullptr && item.error == ErrorCode::kNone &&
@@ -385,7 +394,7 @@ FetchPartitionAnswer Noted(const Item& item) {
     answer.high_watermark = item.fetched.high_watermark;
     answer.log_start_offset = item.fetched.log_start_offset;
   }
-  // Both are always told.
+  // A redirect counts as records, because an incremental response must always include both.
   answer.has_records = item.fetched.records.length > 0 || item.read_from != kNoNode;
   answer.diverging = item.fetched.diverging_epoch.has_value();
   return answer;
@@ -407,11 +416,11 @@ void Count(const RequestContext& context, const Item& item, const FetchReader& r
     topic.BytesOut(bytes);
     TopicMetricsTable::TrafficOf(*item.partition)->bytes_out.fetch_add(bytes, std::memory_order_relaxed);
   }
-  // Being asked in vain after leaders and offsets moved is everyday life, as for Kafka.
+  // As in Apache Kafka, errors from moved leaders or offsets are routine and do not count as failed requests.
   if (item.fetched.problem == FetchProblem::kStorage) topic.FailedFetchRequest();
 }
 
-// Tells whom to ask instead, if it is of use to who asks.
+// Adds the endpoints of the new leaders that the response names (KIP-951).
 void AddLeaderHints(const RequestContext& context, FetchResponse* response) {
   metadata::ImagePtr image;
   for (const auto& topic : response->responses) {

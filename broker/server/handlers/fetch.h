@@ -1,4 +1,5 @@
-// Fetch (key 1): long polls for stored batches, with incremental sessions (KIP-227).
+// Serves Fetch (key 1) on broker listeners. It returns stored record batches to consumers and followers, and
+// supports long polling and incremental fetch sessions (KIP-227).
 #pragma once
 
 #include "lib/env/task.h"
@@ -13,7 +14,8 @@ namespace dohle::server {
 
 class RequestContext;
 
-// Who fetches: a broker, or -1.
+// Returns the replica id of a Fetch request, whose location depends on `version`. It is the broker id of a
+// follower, -1 for a consumer, or kafka::kDebuggingReplicaId.
 int32_t ReplicaIdOf(const kafka::FetchRequest& request, int16_t version);
 
 struct FetchHandler {

@@ -1,4 +1,4 @@
-// Fetch (key 1) on controller listeners: the metadata log (KIP-595).
+// Serves Fetch (key 1) on controller listeners, where it replicates the metadata log (KIP-595).
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,4 @@
-// FetchSnapshot (key 59): a piece of a snapshot of the metadata (KIP-630).
+// Serves FetchSnapshot (key 59), which returns a chunk of a metadata snapshot (KIP-630).
 #pragma once
 
 #include "lib/env/task.h"

@@ -37,7 +37,7 @@ void Refuse(ErrorCode error, std::string message, Coordinator* answer) {
   answer->port = -1;
 }
 
-// The leader of the partition of __consumer_offsets that keeps the group.
+// Returns the leader of the partition of __consumer_offsets that stores `group`.
 Coordinator Locate(const RequestContext& context, const metadata::MetadataImage& image,
                    std::string_view group) {
   Coordinator answer;
@@ -62,7 +62,8 @@ FindCoordinatorResponse AsOne(Coordinator only) {
   FindCoordinatorResponse response;
   response.error_code = only.error_code;
   response.error_message = std::move(only.error_message);
-  if (only.error_code == 0) response.error_message = kafka::Text("NONE");  // the name of Kafka's code 0
+  // Apache Kafka sends the name of code 0.
+  if (only.error_code == 0) response.error_message = kafka::Text("NONE");
   response.node_id = only.node_id;
   response.host = std::move(only.host);
   response.port = only.port;
@@ -97,8 +98,8 @@ env::Task<FindCoordinatorResponse> FindCoordinatorHandler::Handle(RequestContext
       answers.push_back(Locate(context, *image, key));
     }
   } else {
-    // Neither transactions nor share groups have a coordinator here; said for good, so that nobody tries for
-    // ever.
+    // Dohle has no transaction or share coordinator. The error is not retriable, so that clients do not retry
+    // forever.
     for (const std::string_view key : keys) {
       if (slice.IsOver()) co_await slice.Pause();
       Coordinator answer;

@@ -1,4 +1,5 @@
-// FindCoordinator (key 10): the broker that coordinates a group.
+// Serves FindCoordinator (key 10), which returns the broker that coordinates a group. The first request
+// creates __consumer_offsets. Requests for transaction or share coordinators fail with INVALID_REQUEST.
 #pragma once
 
 #include "lib/env/task.h"

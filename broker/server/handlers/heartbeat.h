@@ -1,4 +1,4 @@
-// Heartbeat (key 12): a member is alive.
+// Serves Heartbeat (key 12), with which a member of a classic group renews its session.
 #pragma once
 
 #include "lib/env/task.h"

@@ -37,7 +37,7 @@ env::Task<StatusOr<IncrementalAlterConfigsResponse>> AskController(
       context.dispatcher->role() == ListenerRole::kBroker) {
     StatusOr<IncrementalAlterConfigsResponse> forwarded =
         co_await ForwardPart<IncrementalAlterConfigsResponse>(context, request);
-    // Aborted: this node has become the active controller meanwhile.
+    // kAborted means that this node has become the active controller in the meantime.
     if (!absl::IsAborted(forwarded.status())) co_return forwarded;
   }
   co_return co_await context.services.controller.IncrementalAlterConfigs(request);

@@ -1,4 +1,4 @@
-// IncrementalAlterConfigs (key 44, KIP-339).
+// Serves IncrementalAlterConfigs (key 44), which changes individual settings of a resource (KIP-339).
 #pragma once
 
 #include "lib/env/task.h"

@@ -15,7 +15,7 @@ env::Task<kafka::InitProducerIdResponse> InitProducerIdHandler::Handle(
   kafka::InitProducerIdResponse response;
   response.producer_epoch = -1;
   if (request.transactional_id) {
-    // Transactions aren't served; the client is told so for good, not to try again.
+    // Dohle does not support transactions. The error is not retriable, so that the client fails immediately.
     log::LimitedWarning("server", "{} asked for a transactional producer ({}): transactions aren't served",
                         context.connection.client_host, request.transactional_id->view());
     response.error_code = Code(kafka::ErrorCode::kInvalidRequest);

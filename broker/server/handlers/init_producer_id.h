@@ -1,5 +1,5 @@
-// InitProducerId (key 22): an id and epoch for an idempotent producer (KIP-98). 6 is unstable in Kafka 4.3,
-// so not served.
+// Serves InitProducerId (key 22), which assigns an id and an epoch to an idempotent producer (KIP-98).
+// Transactional producers get INVALID_REQUEST. Version 6 is not served, because it is unstable in Kafka 4.3.
 #pragma once
 
 #include "lib/env/task.h"

@@ -12,7 +12,8 @@ namespace {
 
 constexpr int16_t kFirstVersionWithNullProtocolName = 7;
 
-// As Kafka's JoinGroupResponse: from version 7 on no name is null, before it is empty.
+// Encodes a missing protocol name as Apache Kafka's JoinGroupResponse does. It is null from version 7 on, and
+// an empty string in earlier versions.
 void FitProtocolName(int16_t version, kafka::JoinGroupResponse* response) {
   if (version >= kFirstVersionWithNullProtocolName) {
     if (response->protocol_name && response->protocol_name->empty()) response->protocol_name.reset();
@@ -27,7 +28,7 @@ env::Task<kafka::JoinGroupResponse> JoinGroupHandler::Handle(RequestContext& con
                                                              const kafka::JoinGroupRequest& request) {
   context.AllowNext();
   const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
-  // What takes time here is other members.
+  // The time is recorded as remote time, because it is spent waiting for other members.
   const env::Clock& clock = context.services.env.clock;
   const env::MonotonicTime began = clock.Now();
   auto response = co_await context.services.groups.JoinGroup(origin, request, context.api_version,

@@ -1,4 +1,4 @@
-// JoinGroup (key 11): a member enters a group and waits for the others (classic protocol).
+// Serves JoinGroup (key 11), with which a member joins a classic group and waits for the other members.
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,4 @@
-// LeaveGroup (key 13): members leave a group.
+// Serves LeaveGroup (key 13), which removes members from a classic group.
 #pragma once
 
 #include "lib/env/task.h"

@@ -20,7 +20,8 @@ using kafka::ListConfigResourcesRequest;
 using kafka::ListConfigResourcesResponse;
 using metadata::ConfigResourceType;
 
-// What can be listed; all of it if the request names none. Version 0 lists client metrics only (KIP-714).
+// The resource types that can be listed. A request that names no type gets all of them, except that version 0
+// lists only client metrics (KIP-714).
 constexpr std::array kListable = {ConfigResourceType::kTopic, ConfigResourceType::kBroker,
                                   ConfigResourceType::kBrokerLogger, ConfigResourceType::kClientMetrics,
                                   ConfigResourceType::kGroup};
@@ -58,8 +59,8 @@ env::Task<ListConfigResourcesResponse> ListConfigResourcesHandler::Handle(
   }
   const metadata::ImagePtr image = context.services.metadata.Current();
   const auto wanted = [&](ConfigResourceType type) { return types.contains(static_cast<int8_t>(type)); };
-  // Topics and brokers are listed because they exist, groups and client metrics because something was set for
-  // them.
+  // All existing topics and brokers are listed. Groups and client metrics are listed only if they have
+  // settings.
   if (wanted(ConfigResourceType::kTopic)) {
     for (const auto& [id, topic] : image->topics.by_id)
       Add(topic.name, ConfigResourceType::kTopic, &response);

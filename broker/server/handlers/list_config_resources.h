@@ -1,4 +1,4 @@
-// ListConfigResources (key 74, KIP-1142): which resources have configurations.
+// Serves ListConfigResources (key 74), which lists the resources that have a configuration (KIP-1142).
 #pragma once
 
 #include "lib/env/task.h"

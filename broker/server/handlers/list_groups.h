@@ -1,4 +1,4 @@
-// ListGroups (key 16): the groups that this broker coordinates.
+// Serves ListGroups (key 16), which lists the groups that this broker coordinates.
 #pragma once
 
 #include "lib/env/task.h"

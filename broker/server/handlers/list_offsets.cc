@@ -24,7 +24,7 @@ using kafka::ListOffsetsResponse;
 using Asked = ListOffsetsRequest::ListOffsetsPartition;
 using Answer = ListOffsetsResponse::ListOffsetsPartitionResponse;
 
-// The special timestamps, and the versions that brought them (ListOffsetsRequest of Kafka).
+// The special timestamps of Apache Kafka's ListOffsetsRequest.
 constexpr int64_t kLatest = -1;
 constexpr int64_t kEarliest = -2;
 constexpr int64_t kMaxTimestamp = -3;           // KIP-734
@@ -50,14 +50,14 @@ int16_t FirstVersionOf(int64_t timestamp) {
   }
 }
 
-// Of these a log knows the answer; a time is searched for in its files.
+// Returns whether the lookup must search the segment files. The other timestamps are resolved from memory.
 bool IsSearch(int64_t timestamp) { return timestamp >= 0 || timestamp == kMaxTimestamp; }
 
-// In place of the number of times that a partition is named: it has had its one answer.
+// Replaces the count of a duplicated partition once its single error result has been added.
 constexpr int kAnswered = -1;
 
 struct Bounds {
-  Offset upper;  // what this reader may see up to
+  Offset upper;  // The exclusive upper bound of the offsets that the client may see.
 };
 
 Status Look(storage::Log& log, int64_t timestamp, Bounds bounds, storage::DeferredRecordSearch* deferred,
@@ -74,7 +74,7 @@ Status Look(storage::Log& log, int64_t timestamp, Bounds bounds, storage::Deferr
       return OkStatus();
     case kLatestTiered:
     case kEarliestPendingUpload:
-      return OkStatus();  // nothing is tiered: -1, as Kafka answers without remote storage
+      return OkStatus();  // The offset stays -1, as in Apache Kafka without tiered storage.
     default:
       break;
   }
@@ -125,7 +125,7 @@ env::Task<Answer> AnswerOne(RequestContext& context, const ListOffsetsRequest& r
     answer.error_code = Code(MissingPartitionError(context.services, topic, index));
     co_return answer;
   }
-  // Checks leadership and epoch as a fetch does, and gives the offsets that bound the look.
+  // This checks the leadership and the leader epoch as a fetch does, and returns the bounds for the lookup.
   replica::FetchOptions nothing;
   nothing.current_leader_epoch = LeaderEpoch(asked.current_leader_epoch);
   const replica::EpochCheck check = co_await partition->CheckEpochAndBounds(nothing.current_leader_epoch);
@@ -147,7 +147,8 @@ env::Task<Answer> AnswerOne(RequestContext& context, const ListOffsetsRequest& r
   if (!looked.ok()) answer.error_code = Code(PartitionError(looked));
   const bool past_high_watermark = asked.timestamp == kLatest || answer.offset < 0;
   if (looked.ok() && check.high_watermark_lags && past_high_watermark && request.replica_id == kConsumer) {
-    // Or it would say less than the leader before it did.
+    // A new leader's high watermark may be below an offset that the previous leader returned. The client must
+    // retry, so that offsets never appear to move backwards (KIP-207).
     answer = {};
     answer.partition_index = asked.partition_index;
     answer.error_code =
@@ -166,7 +167,8 @@ env::Task<ListOffsetsResponse> ListOffsetsHandler::Handle(RequestContext& contex
   if (!AdmitEntries(context, CountPartitionEntries(request.topics, &Topic::name, &Topic::partitions)))
     co_return response;
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
-  // A partition that is named twice has no answer that the client could tell apart.
+  // A partition that appears more than once is rejected, because the client could not distinguish the
+  // results.
   PartitionNameMap<int> times;
   for (const auto& topic : request.topics) {
     for (const Asked& asked : topic.partitions) {

@@ -1,4 +1,5 @@
-// ListOffsets (key 2): offsets by timestamp, and the special timestamps earliest, latest and greatest.
+// Serves ListOffsets (key 2), which finds the offset for a timestamp. Special timestamps select the earliest
+// offset, the latest offset, or the record with the highest timestamp.
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,4 @@
-// ListPartitionReassignments (key 46, KIP-455).
+// Serves ListPartitionReassignments (key 46), which lists the reassignments in progress (KIP-455).
 #pragma once
 
 #include "lib/env/task.h"

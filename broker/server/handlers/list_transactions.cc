@@ -11,7 +11,7 @@
 namespace dohle::server {
 namespace {
 
-// As Kafka's TransactionState has them.
+// The state names of Apache Kafka's TransactionState.
 constexpr std::array<std::string_view, 8> kStates = {"Ongoing",        "PrepareCommit",    "PrepareAbort",
                                                      "CompleteCommit", "CompleteAbort",    "Empty",
                                                      "Dead",           "PrepareEpochFence"};

@@ -1,5 +1,6 @@
-// ListTransactions (key 66, KIP-664): those that this broker coordinates, which are none. By that
-// `kafka-transactions.sh find-hanging` knows that nobody will end what it finds open.
+// Serves ListTransactions (key 66, KIP-664). The list is always empty, because Dohle coordinates no
+// transactions. From that, `kafka-transactions.sh find-hanging` concludes that an open transaction is
+// hanging.
 #pragma once
 
 #include "lib/env/task.h"

@@ -37,9 +37,11 @@ using metadata::MetadataImage;
 constexpr int16_t kFirstVersionWithNullForAll = 1;
 constexpr int16_t kFirstVersionWithAutoCreationFlag = 4;
 constexpr int16_t kFirstVersionWithListenerNotFound = 6;
-// Versions 10 and 11 have the field, but no broker serves it there (KAFKA-10774).
+// Versions 10 and 11 have a topic id field, but Apache Kafka does not support lookups by id in them
+// (KAFKA-10774).
 constexpr int16_t kFirstVersionWithTopicIds = 12;
-// A description of 100,000 partitions takes tens of milliseconds, in which nobody else would be served.
+// The handler yields after this many partitions. Describing 100,000 partitions at once would block the event
+// loop for tens of milliseconds.
 constexpr size_t kMostPartitionsAtOnce = 1000;
 // One request creates at most this many topics. The others are reported as unknown, and they are created when
 // the client retries.
@@ -75,7 +77,7 @@ std::vector<int32_t> Plain(const metadata::Replicas& nodes) {
   return plain;
 }
 
-// Version 0 leaves out whom its clients can't reach.
+// Removes the unavailable replicas from `partition`, as version 0 of the API requires.
 void KeepReachable(const MetadataImage& image, std::string_view listener,
                    MetadataResponse::MetadataResponsePartition* partition) {
   const auto unreachable = [&](int32_t node) {
@@ -166,7 +168,8 @@ bool LeadsAny(NodeId broker, const metadata::TopicImage* topic) {
   return false;
 }
 
-// Of topics that are asked for by name or id. Who asks for all isn't waiting for a certain leader.
+// Returns whether `broker` leads a partition of `topics`. The list is empty if the request is for all topics,
+// because such a client is not waiting for a particular leader.
 bool IsLedBy(NodeId broker, const DistinctTopics& topics, const MetadataImage& image) {
   return std::any_of(topics.begin(), topics.end(), [&](const auto* topic) {
     return LeadsAny(broker, IsRequestedById(*topic) ? image.topics.Find(topic->topic_id)
@@ -199,7 +202,7 @@ bool AsksForMoreThanItsVersionHas(int16_t version, const MetadataRequest& reques
                      [](const auto& topic) { return !topic.name || topic.topic_id != TopicId(); });
 }
 
-// Kafka's answer to a request that is refused as a whole.
+// Builds the response that Apache Kafka sends when it rejects the whole request.
 MetadataResponse RefuseAll(const MetadataRequest& request) {
   MetadataResponse response;
   response.cluster_id.reset();
@@ -227,11 +230,13 @@ MetadataResponse::MetadataResponseTopic Answer(const RequestContext& context, co
   if (const metadata::TopicImage* topic = image.topics.Find(name))
     return Describe(context, image, *topic, operations);
   if (metadata::TopicNameProblem(name)) return Refuse(name, ErrorCode::kInvalidTopicException);
-  // Also if its creation has just failed: most clients take any other error for final, and don't ask again.
+  // This error is also used if automatic creation has just failed, because most clients do not retry after
+  // other errors.
   return Refuse(name, ErrorCode::kUnknownTopicOrPartition);
 }
 
-// Waits until it is decided who leads what is asked for and was led by a broker that has just been lost.
+// Waits while a suspected broker leads a requested topic, so that the response can name the new leader. See
+// SuspectedBrokers.
 env::Task<void> AwaitVerdicts(RequestContext& context, const DistinctTopics& topics,
                               const MetadataImage& image) {
   SuspectedBrokers& suspected = context.services.suspected_brokers;

@@ -1,4 +1,5 @@
-// Metadata (key 3): brokers, topics and leaders; may create the topics that it is asked for.
+// Serves Metadata (key 3), which returns the brokers, topics and partition leaders. It creates missing topics
+// if both the request and auto.create.topics.enable allow that.
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,4 @@
-// Metadata while brokers die.
+// Tests the Metadata handler, mainly while a broker fails.
 #include "broker/server/handlers/metadata.h"
 
 #include <gtest/gtest.h>
@@ -48,7 +48,8 @@ class MetadataHandlerTest : public testing::Test {
     Publish(kDead, false);
   }
 
-  // What the quorum says: who leads the topic's partition, and whether kDead is fenced.
+  // Publishes an image in which `leader` leads the topic's partition, and in which kDead is fenced if
+  // `fenced` is true.
   void Publish(NodeId leader, bool fenced) {
     auto image = std::make_shared<metadata::MetadataImage>();
     for (const NodeId id : {kSelf, kDead, kNext}) {
@@ -125,7 +126,7 @@ class MetadataHandlerTest : public testing::Test {
   ConnectionInfo connection_;
 };
 
-TEST_F(MetadataHandlerTest, WhoJustDiedIsNamedBesideTheNewLeaderAndLaterNoMore) {
+TEST_F(MetadataHandlerTest, ListsFailedBrokerUntilLingerExpires) {
   Publish(kNext, true);
   const auto soon = Ask("t");
   ASSERT_TRUE(soon->response);
@@ -137,7 +138,7 @@ TEST_F(MetadataHandlerTest, WhoJustDiedIsNamedBesideTheNewLeaderAndLaterNoMore) 
   EXPECT_EQ(later->response->brokers.size(), 2U);
 }
 
-TEST_F(MetadataHandlerTest, AnAnswerAboutALostLeaderWaitsForTheNextOne) {
+TEST_F(MetadataHandlerTest, WaitsForNewLeaderWhenLeaderIsSuspected) {
   suspected_.Lost(kDead);
   const auto call = Ask("t");
   EXPECT_FALSE(call->response);
@@ -148,7 +149,7 @@ TEST_F(MetadataHandlerTest, AnAnswerAboutALostLeaderWaitsForTheNextOne) {
   EXPECT_EQ(LeaderIn(*call), kNext);
 }
 
-TEST_F(MetadataHandlerTest, ItWaitsNoLongerThanItsPatience) {
+TEST_F(MetadataHandlerTest, ReturnsOldLeaderAfterSuspicionTimeout) {
   suspected_.Lost(kDead);
   const auto call = Ask("t");
   world_.RunFor(kPatience);
@@ -156,7 +157,7 @@ TEST_F(MetadataHandlerTest, ItWaitsNoLongerThanItsPatience) {
   EXPECT_EQ(LeaderIn(*call), kDead);
 }
 
-TEST_F(MetadataHandlerTest, OthersAreServedWhileThousandsOfTopicsAreDescribed) {
+TEST_F(MetadataHandlerTest, YieldsWhileDescribingManyTopics) {
   PublishTopics(5000);
   MetadataRequest request;
   request.topics.reset();
@@ -175,7 +176,7 @@ TEST_F(MetadataHandlerTest, OthersAreServedWhileThousandsOfTopicsAreDescribed) {
   EXPECT_GE(turns, 5);
 }
 
-TEST_F(MetadataHandlerTest, WhatTheLostBrokerDoesNotLeadIsAnsweredAtOnce) {
+TEST_F(MetadataHandlerTest, DoesNotWaitForTopicsOfOtherLeaders) {
   Publish(kNext, false);
   suspected_.Lost(kDead);
   EXPECT_TRUE(Ask("t")->response);

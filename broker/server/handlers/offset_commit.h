@@ -1,4 +1,4 @@
-// OffsetCommit (key 8): stores a group's positions.
+// Serves OffsetCommit (key 8), which stores the committed offsets of a group.
 #pragma once
 
 #include "lib/env/task.h"

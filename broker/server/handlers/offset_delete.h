@@ -1,4 +1,5 @@
-// OffsetDelete (key 47, KIP-496): forgets a group's positions of topics that it isn't subscribed to.
+// Serves OffsetDelete (key 47), which deletes a group's committed offsets for topics to which the group is
+// not subscribed (KIP-496).
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,4 @@
-// OffsetFetch (key 9): a group's stored positions.
+// Serves OffsetFetch (key 9), which returns the committed offsets of groups.
 #pragma once
 
 #include "lib/env/task.h"

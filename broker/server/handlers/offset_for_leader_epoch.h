@@ -1,4 +1,5 @@
-// OffsetForLeaderEpoch (key 23): where an epoch ends in the log (KIP-101, KIP-320).
+// Serves OffsetForLeaderEpoch (key 23), which returns the end offset of a leader epoch. Followers and
+// consumers use it to detect log truncation (KIP-101, KIP-320).
 #pragma once
 
 #include "lib/env/task.h"

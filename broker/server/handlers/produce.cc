@@ -37,7 +37,8 @@ using Answer = ProduceResponse::PartitionProduceResponse;
 
 constexpr int16_t kFirstVersionWithTopicIds = 13;
 constexpr int16_t kFirstVersionWithLeaderHints = 10;
-// Of Kafka's own tools (AdminUtils.ADMIN_CLIENT_ID): only they may write to what the broker keeps for itself.
+// The client id of Apache Kafka's own tools (AdminUtils.ADMIN_CLIENT_ID). Only this client may write to
+// internal topics.
 constexpr std::string_view kAdminClientId = "__admin_client";
 constexpr int16_t kAcksAll = -1;
 constexpr int16_t kNoAcks = 0;
@@ -59,7 +60,7 @@ struct Pending {
   std::shared_ptr<replica::Partition> partition;
   Offset end;
   LeaderEpoch leader_epoch;
-  size_t topic;  // place in the response
+  size_t topic;  // The indexes of the topic and the partition in the response.
   size_t index;
 };
 
@@ -100,7 +101,8 @@ void RefuseRecords(storage::ValidationResult& invalid, bool explain, Answer* ans
   Refuse(ErrorOf(invalid.error), invalid.message_is_answered ? std::move(invalid.message) : "", answer);
 }
 
-// What Kafka counts of one partition's part. These refusals are everyday life, and no failed requests.
+// Returns whether `error` counts as a failed produce request in the metrics. Apache Kafka excludes these
+// routine errors too.
 bool CountsAsFailed(ErrorCode error) {
   return error != ErrorCode::kNone && error != ErrorCode::kNotLeaderOrFollower &&
          error != ErrorCode::kCorruptMessage && error != ErrorCode::kMessageTooLarge &&
@@ -128,9 +130,9 @@ void CountInvalidRecords(const ServerMetrics& metrics, const storage::Validation
   metrics.no_key_compacted_records.Increment(static_cast<uint64_t>(invalid.records_without_key));
 }
 
-// What AppendOne did, as far as it isn't in the answer.
+// The results of AppendOne() that are not part of the response.
 struct AppendedTo {
-  Offset end = kNoOffset;  // of what is to be committed; kNoOffset: nothing
+  Offset end = kNoOffset;  // The offset that the high watermark must reach, or kNoOffset if there is no wait.
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
 };
 
@@ -184,7 +186,7 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
       log::LimitedInfo("server", "records of {} for {} are refused: {}", context.connection.client_host,
                        ToString(partition->name()), result.rejection_reason);
     }
-    // Kafka doesn't tell the client its reason, but where the log begins.
+    // Like Apache Kafka, the response includes the log start offset but not the reason.
     answer.log_start_offset = result.log_start_offset.value();
     Refuse(RejectionError(result.rejection), "", &answer);
     CountRefusal(context.services, topic, answer, bytes);
@@ -203,8 +205,8 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
   co_return answer;
 }
 
-// The records are in the log. While they wait for the followers, others need the memory: a backlog of them
-// would keep those followers' fetches from being read.
+// Frees the request's records, which are already in the log, before the wait for replication. Otherwise a
+// backlog of waiting Produce requests could use up the memory that the followers' fetches need.
 void FreeRecords(RequestContext& context, const ProduceRequest& request, ProduceResponse* response) {
   size_t rest = context.frame().size();
   for (const auto& topic : request.topic_data) {
@@ -229,7 +231,7 @@ env::Task<void> WaitUntilCommitted(RequestContext& context, absl::Duration timeo
     Status committed = co_await one.partition->WaitUntilCommitted(one.end, one.leader_epoch, left);
     if (committed.ok()) continue;
     if (absl::IsDeadlineExceeded(committed)) context.services.metrics.expired_produces.Increment();
-    // Where the records are is said all the same, as Kafka does.
+    // The response keeps the base offset despite the error, as in Apache Kafka.
     Answer& answer = response->responses[one.topic].partition_responses[one.index];
     answer.error_code = Code(PartitionError(committed));
   }
@@ -237,7 +239,8 @@ env::Task<void> WaitUntilCommitted(RequestContext& context, absl::Duration timeo
   context.remote_us = absl::ToInt64Microseconds(clock.Now() - began);
 }
 
-// Tells whom to ask instead.
+// Adds the current leader and its endpoint to each partition that failed with NOT_LEADER_OR_FOLLOWER
+// (KIP-951).
 void AddLeaderHints(const RequestContext& context, ProduceResponse* response) {
   const bool by_id = context.api_version >= kFirstVersionWithTopicIds;
   metadata::ImagePtr image;
@@ -313,7 +316,7 @@ env::Task<ProduceResponse> ProduceHandler::Handle(RequestContext& context, const
     co_return RefuseAll(context, request, ErrorCode::kInvalidRequiredAcks, "");
   }
   if (HasTransactionalRecords(request)) {
-    // No transaction can be open where none can be begun.
+    // Dohle cannot begin transactions, so a transactional batch cannot belong to an open one.
     if (!request.transactional_id) {
       co_return RefuseAll(context, request, ErrorCode::kTransactionalIdAuthorizationFailed, "");
     }
@@ -358,7 +361,7 @@ env::Task<ProduceResponse> ProduceHandler::Handle(RequestContext& context, const
   context.AllowNext();
   if (request.acks == kNoAcks) {
     context.Unanswered();
-    // The only way in which a producer that wants no answer can learn of a failure.
+    // Closing the connection is the only way to report a failure to a producer with acks=0.
     if (AnyFailed(response)) context.CloseConnection();
     co_return response;
   }

@@ -1,4 +1,5 @@
-// Produce (key 0): appends record batches to partitions that this broker leads.
+// Serves Produce (key 0), which appends record batches to partitions that this broker leads. Transactional
+// batches are rejected.
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,4 @@
-// RemoveRaftVoter (key 81, KIP-853).
+// Serves RemoveRaftVoter (key 81), which removes a voter from the metadata quorum (KIP-853).
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,4 @@
-// Produce, Fetch, ListOffsets and DeleteRecords on a partition that has followers.
+// Tests the Produce, Fetch, ListOffsets and DeleteRecords handlers on a partition that has followers.
 #include <map>
 #include <memory>
 #include <optional>
@@ -42,14 +42,14 @@ TEST_F(ReplicationHandlersTest, ProducesOfOneConnectionWaitForReplicasTogether) 
   EXPECT_EQ(Only(*second).base_offset, 1);
 }
 
-TEST_F(ReplicationHandlersTest, AcksOneWaitsForNobody) {
+TEST_F(ReplicationHandlersTest, AcksOneDoesNotWaitForFollowers) {
   auto call = Produce(1, 1);
   Settle();
   ASSERT_TRUE(call->response);
   EXPECT_EQ(Only(*call).error_code, 0);
 }
 
-TEST_F(ReplicationHandlersTest, AProduceThatTakesTooLongSaysWhereItsRecordsAre) {
+TEST_F(ReplicationHandlersTest, TimedOutProduceReturnsBaseOffset) {
   auto call = Produce(1, -1, 2000);
   world_.RunFor(absl::Seconds(3));
   ASSERT_TRUE(call->response);
@@ -57,7 +57,7 @@ TEST_F(ReplicationHandlersTest, AProduceThatTakesTooLongSaysWhereItsRecordsAre) 
   EXPECT_EQ(Only(*call).base_offset, 0);
 }
 
-TEST_F(ReplicationHandlersTest, ALostLeadIsToldWithTheNewLeadersAddress) {
+TEST_F(ReplicationHandlersTest, LostLeadershipReturnsNewLeaderEndpoint) {
   auto waiting = Produce(1);
   Settle();
   Elect(NodeId(2), {2, 3}, 1, 1);
@@ -99,8 +99,8 @@ TEST_F(ReplicationHandlersTest, AnIsrBelowTheMinimumRefusesAcksAll) {
   EXPECT_EQ(Only(*one).base_offset, 0) << "the refused one wasn't appended";
 }
 
-// No append will make more of what may be sent at a time.
-TEST_F(ReplicationHandlersTest, WhoIsBehindDoesntWaitForMoreThanOneFetchMayHave) {
+// Further appends cannot enlarge a response that partition_max_bytes has already cut off.
+TEST_F(ReplicationHandlersTest, FetchLimitedByMaxBytesDoesNotWaitForMinBytes) {
   for (int i = 0; i < 5; ++i) Produce(10, 1);
   Settle();
   for (const int32_t follower : {2, 3}) Fetch(NewFollowerFetch(follower, 50));
@@ -116,7 +116,7 @@ TEST_F(ReplicationHandlersTest, WhoIsBehindDoesntWaitForMoreThanOneFetchMayHave)
   EXPECT_FALSE(behind(40)->response) << "behind the last batch there is nothing yet";
 }
 
-TEST_F(ReplicationHandlersTest, RecordsOfManyPartitionsAreDeletedAtOnce) {
+TEST_F(ReplicationHandlersTest, DeleteRecordsProcessesPartitionsConcurrently) {
   Produce(3, 1);
   Settle();
   for (const int32_t follower : {2, 3}) Fetch(NewFollowerFetch(follower, 3));
@@ -147,7 +147,7 @@ TEST_F(ReplicationHandlersTest, AFollowersLongPollEndsWithTheNextAppend) {
   EXPECT_EQ(Only(*consumer).high_watermark, 1);
 }
 
-TEST_F(ReplicationHandlersTest, AFollowerThatSaysWhichHighWatermarkItKnowsHearsOfANewerOne) {
+TEST_F(ReplicationHandlersTest, FollowerFetchReturnsWhenHighWatermarkIsNewer) {
   Produce(1, 1);
   Fetch(NewFollowerFetch(3, 1));
   auto call = NewFollowerFetch(2, 1, 10'000);
@@ -169,7 +169,7 @@ TEST_F(ReplicationHandlersTest, FollowersFetchInSessions) {
   ASSERT_TRUE(open->response);
   const int32_t session = open->response->session_id;
   ASSERT_NE(session, 0);
-  // Nothing but the position has changed, and the answer has nothing to say.
+  // Only the fetch offset has changed, so this response is empty.
   auto next = NewFollowerFetch(2, 1);
   next->request.session_id = session;
   next->request.session_epoch = 1;
@@ -185,8 +185,8 @@ TEST_F(ReplicationHandlersTest, FollowersFetchInSessions) {
   EXPECT_EQ(Only(*empty).high_watermark, 1);
 }
 
-// It is asked for once: what comes later is told whenever it comes.
-TEST_F(ReplicationHandlersTest, WhatASessionHasNothingToTellOfRestsUntilItChanges) {
+// The follower names the partition only once, and the session must still report all later changes.
+TEST_F(ReplicationHandlersTest, IdleFollowerSessionPartitionWakesOnChange) {
   auto open = NewFollowerFetch(2, 0);
   open->request.session_epoch = 0;
   Fetch(open);
@@ -223,7 +223,7 @@ TEST_F(ReplicationHandlersTest, WhatASessionHasNothingToTellOfRestsUntilItChange
   EXPECT_EQ(Only(*taken).error_code, Code(ErrorCode::kFencedLeaderEpoch));
 }
 
-TEST_F(ReplicationHandlersTest, WhatAConsumerHasReadRestsUntilMoreIsCommitted) {
+TEST_F(ReplicationHandlersTest, IdleConsumerSessionPartitionWakesOnCommit) {
   auto open = NewFetch(0);
   open->request.session_epoch = 0;
   Fetch(open);
@@ -258,14 +258,14 @@ TEST_F(ReplicationHandlersTest, WhatAConsumerHasReadRestsUntilMoreIsCommitted) {
   EXPECT_EQ(Only(*waiting).error_code, Code(ErrorCode::kFencedLeaderEpoch));
 }
 
-TEST_F(ReplicationHandlersTest, WhatAnAnswerHadNoRoomForDoesntRest) {
+TEST_F(ReplicationHandlersTest, PartitionSkippedForSizeStaysActive) {
   AddPartition(1);
   Elect(kNode, {1, 2, 3}, 1, 1);
   for (const int32_t index : {0, 1}) Produce(5, 1, 30'000, 12, index);
   Settle();
   auto call = NewFollowerFetch(2, 0);
   call->request.session_epoch = 0;
-  call->request.max_bytes = 1;  // one batch, whatever its size
+  call->request.max_bytes = 1;  // The response then contains exactly one batch.
   auto& partitions = call->request.topics.front().partitions;
   partitions.front().current_leader_epoch = 1;
   partitions.push_back(partitions.front());
@@ -287,7 +287,7 @@ TEST_F(ReplicationHandlersTest, WhatAnAnswerHadNoRoomForDoesntRest) {
   EXPECT_EQ(got, (std::set<int32_t>{0, 1}));
 }
 
-TEST_F(ReplicationHandlersTest, WhatASessionForgetsDoesntWakeIt) {
+TEST_F(ReplicationHandlersTest, ForgottenPartitionDoesNotWakeSession) {
   auto open = NewFollowerFetch(2, 0);
   open->request.session_epoch = 0;
   Fetch(open);
@@ -306,7 +306,7 @@ TEST_F(ReplicationHandlersTest, WhatASessionForgetsDoesntWakeIt) {
   EXPECT_FALSE(waiting->response);
 }
 
-TEST_F(ReplicationHandlersTest, AFollowerFindsRoomForItsSession) {
+TEST_F(ReplicationHandlersTest, FollowerGetsSessionWhenCacheIsFull) {
   for (int i = 0; i < 2; ++i) {
     auto consumer = NewFetch(0);
     consumer->request.session_epoch = 0;
@@ -341,7 +341,7 @@ TEST_F(ReplicationHandlersTest, AConsumerIsSentToTheReplicaInItsRack) {
   EXPECT_FALSE(from_rack("")->response);
 }
 
-TEST_F(ReplicationHandlersTest, CountsWhatFollowersFetchApart) {
+TEST_F(ReplicationHandlersTest, CountsReplicationBytesSeparately) {
   Produce(5, 1);
   Fetch(NewFollowerFetch(2, 0));
   const std::string text = registry_.Collect(0);
@@ -350,7 +350,7 @@ TEST_F(ReplicationHandlersTest, CountsWhatFollowersFetchApart) {
   EXPECT_NE(text.find("kafka_server_brokertopicmetrics_bytesout_total 0\n"), std::string::npos) << text;
 }
 
-TEST_F(ReplicationHandlersTest, ANewLeaderDoesNotGuessTheEnd) {
+TEST_F(ReplicationHandlersTest, NewLeaderWithholdsLatestOffsetUntilHighWatermarkCatchesUp) {
   Produce(3, 1);
   Settle();
   Elect(NodeId(2), {1, 2, 3}, 1, 1);
@@ -375,8 +375,8 @@ TEST_F(ReplicationHandlersTest, ANewLeaderDoesNotGuessTheEnd) {
   EXPECT_EQ(list(-1).offset, 3);
 }
 
-// The simulated pool takes its time: what is answered before that was read on the event loop.
-TEST_F(ReplicationHandlersTest, TimesAreSearchedForOnIoThreads) {
+// The simulated I/O pool has a delay, so a response that arrives earlier was computed on the event loop.
+TEST_F(ReplicationHandlersTest, TimestampSearchRunsOnIoThread) {
   Produce(3, 1);
   Settle();
   node_.SetBlockingDelay(absl::Milliseconds(100), absl::Milliseconds(100));
@@ -395,7 +395,7 @@ TEST_F(ReplicationHandlersTest, TimesAreSearchedForOnIoThreads) {
   }
 }
 
-TEST_F(ReplicationHandlersTest, DeletedRecordsAreGoneEverywhereOrItIsSaidThatTheyAreNot) {
+TEST_F(ReplicationHandlersTest, DeleteRecordsWaitsForFollowersOrTimesOut) {
   Produce(3, 1);
   Settle();
   for (const int32_t follower : {2, 3}) Fetch(NewFollowerFetch(follower, 3));

@@ -1,5 +1,5 @@
-// SaslHandshake (key 17) and SaslAuthenticate (key 36) on listeners without SASL, which are all that there
-// are: refused as Kafka does there (KIP-43, KIP-152).
+// Serves SaslHandshake (key 17, KIP-43) and SaslAuthenticate (key 36, KIP-152). Dohle has no SASL listeners,
+// so it responds with ILLEGAL_SASL_STATE, as Apache Kafka does on a listener without SASL.
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,5 +1,4 @@
-// Producers and followers at a broker as they are served: over connections whose requests share little
-// memory.
+// Tests producers and followers through a KafkaServer whose connections share a small memory budget.
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,7 +39,7 @@ class ServedReplicationTest : public ReplicationHandlersTest {
     clients_.Crash(env::SimNode::Death::kProcess);
   }
 
-  // The answer, once there is one, to a request on a connection of its own.
+  // Holds the response to a request once it has arrived. Each request uses its own connection.
   template <typename Response>
   using Awaited = std::shared_ptr<std::optional<kafka::client::Answer<Response>>>;
 
@@ -92,7 +91,7 @@ class ServedReplicationTest : public ReplicationHandlersTest {
   std::unique_ptr<KafkaServer> server_;
 };
 
-TEST_F(ServedReplicationTest, WaitingProducesLeaveRoomForTheFetchesThatTheyWaitFor) {
+TEST_F(ServedReplicationTest, WaitingProducesFreeMemoryForFollowerFetches) {
   constexpr int kProduces = 3 * kMemory / kLarge;
   std::vector<Awaited<kafka::ProduceResponse>> produces;
   for (int i = 0; i < kProduces; ++i) produces.push_back(SendProduce(kLarge));
@@ -111,7 +110,7 @@ TEST_F(ServedReplicationTest, WaitingProducesLeaveRoomForTheFetchesThatTheyWaitF
   EXPECT_EQ(server_->request_bytes_in_memory(), 0u);
 }
 
-TEST_F(ServedReplicationTest, FetchesAreCountedByWhoFetches) {
+TEST_F(ServedReplicationTest, CountsFollowerAndConsumerFetchesSeparately) {
   for (const int32_t follower : {2, 3}) SendFetch(NewFollowerFetch(follower, 0));
   SendFetch(NewFetch(0));
   Settle();
@@ -125,7 +124,7 @@ TEST_F(ServedReplicationTest, FetchesAreCountedByWhoFetches) {
   EXPECT_TRUE(counted("FetchConsumer", 1)) << text;
 }
 
-// Those who announce much and send nothing.
+// The other clients announce large requests but never send their bodies.
 TEST_F(ServedReplicationTest, FollowersDontQueueBehindLargeRequests) {
   std::vector<std::unique_ptr<env::Connection>> silent;
   for (int i = 0; i < 3; ++i) {

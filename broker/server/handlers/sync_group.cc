@@ -13,7 +13,7 @@ env::Task<kafka::SyncGroupResponse> SyncGroupHandler::Handle(RequestContext& con
                                                              const kafka::SyncGroupRequest& request) {
   context.AllowNext();
   const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
-  // What takes time here is other members.
+  // The time is recorded as remote time, because it is spent waiting for other members.
   const env::Clock& clock = context.services.env.clock;
   const env::MonotonicTime began = clock.Now();
   auto response = co_await context.services.groups.SyncGroup(request, context.api_version,

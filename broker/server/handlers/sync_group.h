@@ -1,4 +1,5 @@
-// SyncGroup (key 14): the leader hands out the assignment, the others get theirs.
+// Serves SyncGroup (key 14), with which the leader of a classic group submits the assignments and every
+// member receives its own.
 #pragma once
 
 #include "lib/env/task.h"

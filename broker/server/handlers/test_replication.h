@@ -1,5 +1,5 @@
-// For tests of handlers on a partition that has followers: topic "t", whose partitions (mostly there is but
-// one) this broker, 1, leads with the replicas 1, 2 and 3.
+// A fixture for testing handlers on replicated partitions. This broker has id 1 and leads topic "t", whose
+// replicas are on brokers 1, 2 and 3. The topic has one partition unless the test adds more.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -29,7 +29,7 @@
 
 namespace dohle::server {
 
-// A request on its way: what it was, and its answer once there is one.
+// A request in progress. `response` is set when the handler has returned.
 template <typename Request, typename Response>
 struct Call {
   Request request;
@@ -81,7 +81,7 @@ class ReplicationHandlersTest : public ::testing::Test {
     image_.cluster.brokers.Set(broker.id, broker);
   }
 
-  // To be elected for.
+  // Creates a partition. It has no leader until the test calls Elect().
   std::shared_ptr<replica::Partition> AddPartition(int32_t index) {
     storage::LogOpenOptions options;
     options.file_system = &env_.file_system;
@@ -99,7 +99,7 @@ class ReplicationHandlersTest : public ::testing::Test {
     return partition;
   }
 
-  // What the controller decides, in the metadata and at the partitions.
+  // Simulates a decision of the controller, and applies it to the metadata and to all partitions.
   void Elect(NodeId leader, std::vector<int32_t> in_sync, int32_t leader_epoch, int32_t partition_epoch) {
     metadata::PartitionRegistration registration;
     replica::Leadership leadership;
@@ -189,6 +189,7 @@ class ReplicationHandlersTest : public ::testing::Test {
     return call.response->responses.front().partitions.front();
   }
 
+  // Advances the virtual time, so that all work that is not blocked can finish.
   void Settle() { world_.RunFor(absl::Milliseconds(50)); }
 
   env::SimWorld world_;

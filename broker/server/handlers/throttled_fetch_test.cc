@@ -1,4 +1,4 @@
-// Fetches of followers that are throttled (KIP-73), in virtual time.
+// Tests the fetches of throttled followers (KIP-73), in virtual time.
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,7 +13,7 @@ namespace {
 
 class ThrottledFetchTest : public ReplicationHandlersTest {
  protected:
-  // As leader, for all replicas of the topic. Nothing: not at all.
+  // Sets the leader's throttle for all replicas of the topic. nullopt removes the throttle.
   void Throttle(std::optional<int64_t> bytes_per_second) {
     using metadata::ConfigResourceType;
     const auto set = [this](ConfigResourceType type, const std::string& resource,
@@ -29,12 +29,13 @@ class ThrottledFetchTest : public ReplicationHandlersTest {
     update.changes.configs = {{ConfigResourceType::kBroker, ""}, {ConfigResourceType::kTopic, "t"}};
     services_.leader_quota().Update(update);
   }
-  // Follower 3's fetches, one after the other, until it has everything up to `end`. How many there were.
+  // Sends consecutive fetches as follower 3 until it has reached `end`. Returns the number of fetches.
   int CopyUpTo(int64_t end) {
     int fetches = 0;
     for (int64_t offset = 0; offset < end; ++fetches) {
       auto fetch = NewFollowerFetch(3, offset, 500);
-      fetch->request.topics.front().partitions.front().partition_max_bytes = 1;  // a batch each
+      // Each fetch returns one batch.
+      fetch->request.topics.front().partitions.front().partition_max_bytes = 1;
       Begin<FetchHandler>(fetch, 17);
       EXPECT_TRUE(world_.RunUntil([&] { return fetch->response.has_value(); }, absl::Seconds(10)));
       if (!fetch->response) break;
@@ -45,13 +46,13 @@ class ThrottledFetchTest : public ReplicationHandlersTest {
   }
 };
 
-TEST_F(ThrottledFetchTest, WhoCatchesUpIsCopiedNoFasterThanTheLeaderMay) {
+TEST_F(ThrottledFetchTest, OutOfSyncFollowerIsLimitedToLeaderRate) {
   Elect(kNode, {1, 2}, 0, 1);
   constexpr int kBatches = 60;
   for (int i = 0; i < kBatches; ++i) Produce(1, 1);
   Settle();
   const int64_t batch_bytes = static_cast<int64_t>(storage::testing::SimpleBatch(1, 0).size());
-  Throttle(batch_bytes * 2);  // half a minute for all
+  Throttle(batch_bytes * 2);  // At this rate, copying all batches takes 30 seconds.
   const env::MonotonicTime began = env_.clock.Now();
   const int fetches = CopyUpTo(kBatches);
   const absl::Duration took = env_.clock.Now() - began;
@@ -64,7 +65,7 @@ TEST_F(ThrottledFetchTest, WhoCatchesUpIsCopiedNoFasterThanTheLeaderMay) {
   EXPECT_LE(env_.clock.Now() - again, absl::Seconds(5));
 }
 
-TEST_F(ThrottledFetchTest, WhoIsInSyncIsntHeldBackNorCounted) {
+TEST_F(ThrottledFetchTest, InSyncFollowerIsNeitherThrottledNorCounted) {
   Elect(kNode, {1, 2}, 0, 1);
   Throttle(1);
   Produce(1, 1);
@@ -87,7 +88,7 @@ TEST_F(ThrottledFetchTest, WhoIsInSyncIsntHeldBackNorCounted) {
   EXPECT_EQ(services_.leader_quota().free_at_ms(), free_at_ms);
 }
 
-TEST_F(ThrottledFetchTest, WhoIsHeldBackIsntWokenByWhatItMayNotHave) {
+TEST_F(ThrottledFetchTest, ThrottledFollowerIsNotWokenByAppends) {
   Elect(kNode, {1, 2}, 0, 1);
   Throttle(1);
   Produce(1, 1);
@@ -96,14 +97,14 @@ TEST_F(ThrottledFetchTest, WhoIsHeldBackIsntWokenByWhatItMayNotHave) {
   auto waiting = Fetch(NewFollowerFetch(3, 1, 10'000));
   EXPECT_FALSE(waiting->response) << "it is at the end, but its share is used up";
   Produce(1, 1);
-  Fetch(NewFollowerFetch(2, 2));  // commits it
+  Fetch(NewFollowerFetch(2, 2));  // This fetch commits the new record.
   EXPECT_FALSE(waiting->response);
   EXPECT_TRUE(world_.RunUntil([&] { return waiting->response.has_value(); }, absl::Seconds(20)));
   EXPECT_EQ(Only(*waiting).records->size(), 0u);
 }
 
-// Though it was told of what came before it lagged.
-TEST_F(ThrottledFetchTest, WhoIsHeldBackIsntWokenThroughItsSession) {
+// The session registers its listener while the follower is still in sync.
+TEST_F(ThrottledFetchTest, ThrottledFollowerIsNotWokenThroughItsSession) {
   auto open = NewFollowerFetch(3, 0);
   open->request.session_epoch = 0;
   Fetch(open);
@@ -111,7 +112,7 @@ TEST_F(ThrottledFetchTest, WhoIsHeldBackIsntWokenThroughItsSession) {
   Throttle(1);
   Produce(1, 1);
   Settle();
-  Fetch(NewFollowerFetch(3, 0));  // uses its share up
+  Fetch(NewFollowerFetch(3, 0));  // This fetch uses up the quota.
   auto waiting = NewFollowerFetch(3, 1, 10'000);
   waiting->request.session_id = open->response->session_id;
   waiting->request.session_epoch = 1;

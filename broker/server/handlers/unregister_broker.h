@@ -1,4 +1,4 @@
-// UnregisterBroker (key 64): a broker that won't come back (KIP-631).
+// Serves UnregisterBroker (key 64), which removes the registration of a decommissioned broker (KIP-631).
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,4 @@
-// UpdateFeatures (key 57, KIP-584): finalises feature levels.
+// Serves UpdateFeatures (key 57), which changes the finalized feature levels of the cluster (KIP-584).
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,4 @@
-// UpdateRaftVoter (key 82, KIP-853).
+// Serves UpdateRaftVoter (key 82), with which a voter updates its endpoints and supported versions (KIP-853).
 #pragma once
 
 #include "lib/env/task.h"

@@ -1,4 +1,5 @@
-// Vote (key 52): an election of the metadata quorum (KIP-595, KIP-996).
+// Serves Vote (key 52), with which a candidate requests a vote or a pre-vote in the metadata quorum (KIP-595,
+// KIP-996).
 #pragma once
 
 #include "lib/env/task.h"

@@ -33,8 +33,9 @@ using kafka::WriteTxnMarkersResponse;
 using Marker = WriteTxnMarkersRequest::WritableTxnMarker;
 using Answer = WriteTxnMarkersResponse::WritableTxnMarkerPartitionResult;
 
-constexpr size_t kMostAtOnce = 1000;  // partitions
-// From here on (KIP-1228) a transaction ends under a higher epoch than its records have.
+constexpr size_t kMostAtOnce = 1000;  // The maximum number of partitions that are processed concurrently.
+// From this transaction version on, a marker has a higher producer epoch than the transaction's records
+// (KIP-1228).
 constexpr int8_t kBumpsEpoch = 2;
 
 env::Task<ErrorCode> Append(RequestContext& context, std::shared_ptr<replica::Partition> partition,
@@ -69,13 +70,15 @@ env::Task<void> AnswerOne(RequestContext& context, std::string_view topic, const
   } else if (marker.producer_id < 0 || marker.producer_epoch < 0) {
     error = ErrorCode::kUnknownServerError;
   } else if (topic == kConsumerOffsetsTopic && marker.transaction_result) {
-    // Its offsets were given up when the groups were loaded (GroupShard::OnLoaded). Who asks tries again
-    // until a broker leads that has kept them.
+    // This coordinator discarded the transaction's pending offsets when it loaded the groups
+    // (GroupShard::OnLoaded), so it cannot commit them. The sender retries until the leader is a broker that
+    // has kept them.
     error = ErrorCode::kNotLeaderOrFollower;
   } else if (marker.transaction_version >= kBumpsEpoch &&
              marker.producer_epoch != std::numeric_limits<int16_t>::max()) {
     auto look = [&](storage::Log& log, Offset) {
-      // A late repetition, which would end the next transaction.
+      // An open transaction with the marker's epoch is the producer's next one. The marker is a late
+      // duplicate, and it must not end that transaction.
       if (log.HasOngoingTransaction(ProducerId(marker.producer_id), ProducerEpoch(marker.producer_epoch)))
         error = ErrorCode::kInvalidProducerEpoch;
       return OkStatus();
@@ -105,7 +108,8 @@ env::Task<WriteTxnMarkersResponse> WriteTxnMarkersHandler::Handle(RequestContext
     const Marker* marker;
     Answer* answer;
   };
-  // Answers stay where they are while others are added.
+  // `places` points into the response. The pointers stay valid only if the outer vectors move their elements
+  // when they grow.
   static_assert(std::is_nothrow_move_constructible_v<WriteTxnMarkersResponse::WritableTxnMarkerResult> &&
                 std::is_nothrow_move_constructible_v<WriteTxnMarkersResponse::WritableTxnMarkerTopicResult>);
   WriteTxnMarkersResponse response;
@@ -115,7 +119,8 @@ env::Task<WriteTxnMarkersResponse> WriteTxnMarkersHandler::Handle(RequestContext
   absl::flat_hash_map<int64_t, size_t> of_producers;
   for (const Marker& marker : request.markers) {
     if (slice.IsOver()) co_await slice.Pause();
-    // One for each producer: of several a coordinator takes the last one's word.
+    // The response must have one result for each producer, because a coordinator would use only the last of
+    // several.
     const auto [known, is_new] = of_producers.emplace(marker.producer_id, response.markers.size());
     if (is_new) response.markers.emplace_back().producer_id = marker.producer_id;
     for (const auto& topic : marker.topics) {

@@ -1,6 +1,9 @@
-// WriteTxnMarkers (key 27, KIP-98): ends a producer's transaction in partitions that this broker leads. There
-// is no transaction coordinator here: who asks is one of Apache's in the same cluster, or
-// `kafka-transactions.sh abort` (KIP-664), for what such a one has left open.
+// Serves WriteTxnMarkers (key 27), which commits or aborts a producer's transaction in partitions that this
+// broker leads (KIP-98).
+//
+// Dohle has no transaction coordinator. The request therefore comes from an Apache Kafka coordinator in the
+// same cluster, or from `kafka-transactions.sh abort` for a transaction that such a coordinator left open
+// (KIP-664).
 #pragma once
 
 #include "lib/env/task.h"
