@@ -1,4 +1,5 @@
-// The names, types, labels and meanings of all metrics that a broker serves, as one table. Pure; any thread.
+// The catalogue of all metrics that a broker serves, with their names, types, labels and help texts. The
+// table is constant, and may be read on any thread.
 #pragma once
 
 #include <span>
@@ -13,21 +14,24 @@ enum class MetricType : uint8_t { kCounter, kGauge, kQuantiles };
 struct MetricInfo {
   std::string_view name;
   MetricType type;
-  std::string_view labels;  // comma-separated, without "quantile"
+  std::string_view labels;  // The comma-separated label names, not including "quantile".
   std::string_view help;
 };
 
-std::span<const MetricInfo> MetricCatalogue();  // ordered by name
-// DOHLE_CHECKs that there is such a metric: code names only what the table describes.
+// Returns all metrics, sorted by name.
+std::span<const MetricInfo> MetricCatalogue();
+// Returns the metric with the given name. Aborts if there is none, which ensures that every served metric is
+// in the catalogue.
 const MetricInfo& MetricNamed(std::string_view name);
 
-// The registry's functions, with type and help from the catalogue. `scale`: see Registry::AddHistogram.
+// These functions add a series to `registry` with the help text from the catalogue. They abort if the
+// catalogue lists the metric with another type. See Registry::AddHistogram() for `scale`.
 metrics::Counter AddCounter(metrics::Registry& registry, std::string_view name, metrics::Labels labels = {});
 metrics::Gauge AddGauge(metrics::Registry& registry, std::string_view name, metrics::Labels labels,
                         std::function<double()> read);
 metrics::Histogram AddQuantiles(metrics::Registry& registry, std::string_view name, metrics::Labels labels,
                                 double scale);
-// Begins a family of the catalogue in `out`.
+// Starts the metric family `name` in `out`, with the type and the help text from the catalogue.
 void BeginFamily(metrics::Exposition& out, std::string_view name);
 
 }  // namespace dohle::server

@@ -1,6 +1,9 @@
-// Every metric that a broker serves, ordered by name: name, type, labels, help. Names and labels are those that the usual rules of the
-// JMX exporter make of Kafka's MBeans and those of kafka_exporter, as dashboards query them; dohle_ ones are our own. Type kQuantiles:
-// a gauge with the label quantile, and counters with _count and _sum. Included by catalogue.cc.
+// Every metric that a broker serves, sorted by name. The columns are the name, the type, the labels and the
+// help text. This file is included by catalogue.cc.
+//
+// The names and labels match those that dashboards query, which come from kafka_exporter and from the usual
+// JMX exporter rules for Apache Kafka. Names that start with dohle_ are specific to Dohle. A kQuantiles
+// metric is served as a gauge with the label "quantile", plus two counters with the suffixes _count and _sum.
 {"dohle_cluster_lags_left_out", kGauge, "", "The number of pairs of group and partition that exceed the limit on series."},
 {"dohle_config_invalid_settings", kGauge, "", "The number of stored settings that this node cannot use. If one of them concerns retention, the affected topics keep all records."},
 {"dohle_connections_closed_total", kCounter, "listener,reason", "Connections that were closed or refused, by reason."},

@@ -1,5 +1,5 @@
-// One scrape: asks the source slice by slice, yielding in between, and writes the text on an I/O thread; no
-// event loop is held up. Any executor.
+// Produces the text of a metrics scrape without blocking an event loop. The scraper collects the samples in
+// slices, yields between them, and formats the text on an I/O thread. It may be used on any executor.
 #pragma once
 
 #include <memory>
@@ -14,10 +14,10 @@ namespace dohle::server {
 
 class MetricsScraper {
  public:
-  // All outlive this, and this outlives the environment's Stop.
+  // All arguments must outlive this object, which must not be destroyed before the environment has stopped.
   MetricsScraper(env::Env& env, metrics::Registry& registry, MetricsSource& source);
 
-  // The whole text of /metrics.
+  // Returns the body of the /metrics response, in the Prometheus text format.
   env::Task<std::string> Scrape();
 
  private:

@@ -102,7 +102,7 @@ class MetricsScraperTest : public ::testing::Test {
   ServerMetrics server_;
 };
 
-TEST_F(MetricsScraperTest, WritesWhatTheDashboardsQuery) {
+TEST_F(MetricsScraperTest, WritesSeriesThatDashboardsQuery) {
   const std::string text = Scrape(600);
   for (const char* line : {
            "kafka_log_log_size{topic=\"topic-59\",partition=\"9\"} 59900\n",
@@ -131,8 +131,8 @@ TEST_F(MetricsScraperTest, WritesWhatTheDashboardsQuery) {
   EXPECT_LT(text.find("\ndohle_group_coordinator_partitions 50\n"), text.find("\nkafka_consumergroup_"));
 }
 
-// Each family once, described by the catalogue, and none of the catalogue forgotten. Those that come from
-// handles appear when something is counted.
+// Every served family must appear once and be in the catalogue, and every family of the catalogue must be
+// served. Some families only appear while a handle to them exists, so the test creates those handles.
 TEST_F(MetricsScraperTest, ServesTheWholeCatalogue) {
   const TopicMetrics topic = server_.ForTopic("a");
   const RequestMetrics request = server_.ForRequest("Fetch");
@@ -147,7 +147,7 @@ TEST_F(MetricsScraperTest, ServesTheWholeCatalogue) {
     EXPECT_TRUE(families.insert(name).second) << name << " comes twice";
   }
   for (const MetricInfo& info : MetricCatalogue()) {
-    if (info.name.starts_with("kafka_server_kafkaserver_linux_disk")) continue;  // not every kernel tells
+    if (info.name.starts_with("kafka_server_kafkaserver_linux_disk")) continue;  // Some kernels lack these.
     EXPECT_EQ(families.count(std::string(info.name)), 1u) << info.name;
     families.erase(std::string(info.name));
     if (info.type == MetricType::kQuantiles) {
@@ -160,7 +160,7 @@ TEST_F(MetricsScraperTest, ServesTheWholeCatalogue) {
   EXPECT_THAT(families, ::testing::IsEmpty());
 }
 
-// The form of the text, line by line: Prometheus refuses a scrape as a whole if one is wrong.
+// Checks the syntax of every line, because Prometheus rejects the whole scrape if one line is malformed.
 TEST_F(MetricsScraperTest, EverySampleBelongsToTheFamilyBefore) {
   const std::regex sample(
       "([a-z_][a-z0-9_]*)(\\{[A-Za-z_]+=\"(?:[^\"\\\\]|\\\\.)*\"(?:,[A-Za-z_]+=\"(?:[^\"\\\\]|\\\\.)*\")*\\})"

@@ -1,5 +1,6 @@
-// What a scrape asks the broker for: plain numbers, copied. The lead of the parts implements MetricsSource;
-// MetricsScraper asks slice by slice and writes.
+// The interface through which MetricsScraper reads the state of the broker, and the samples that it returns.
+// Samples are copies, so they can be formatted on another thread. BrokerMetricsSource implements the
+// interface.
 #pragma once
 
 #include <cstdint>
@@ -15,9 +16,10 @@
 
 namespace dohle::server {
 
-// One replica that this broker holds. What only the leader knows counts where `is_leader`.
+// The state of one replica on this broker. The replication and traffic fields are only reported if
+// `is_leader` is true.
 struct PartitionSample {
-  std::shared_ptr<const std::string> topic;  // shared by the partitions of a topic
+  std::shared_ptr<const std::string> topic;  // The partitions of a topic share this string.
   PartitionIndex partition;
   int64_t size_bytes = 0;
   int64_t log_start_offset = 0;
@@ -30,10 +32,10 @@ struct PartitionSample {
   bool is_leader = false;
   bool leader_is_preferred = false;
   bool reassigning = false;
-  bool offline = false;  // its log directory has failed
+  bool offline = false;  // True if the replica's log directory has failed.
   int32_t partitions_of_topic = 0;
   int32_t replicas = 0;
-  int32_t replication_factor = 0;  // without those that a reassignment adds
+  int32_t replication_factor = 0;  // Excludes the replicas that a reassignment is adding.
   int32_t in_sync_replicas = 0;
   int32_t min_insync_replicas = 0;
   int32_t producer_ids = 0;
@@ -42,7 +44,7 @@ struct PartitionSample {
 struct GroupCounts {
   int64_t groups = 0, stable = 0, empty = 0, dead = 0, preparing_rebalance = 0, completing_rebalance = 0;
   int64_t offsets = 0;
-  int64_t classic = 0, consumer = 0;  // by protocol
+  int64_t classic = 0, consumer = 0;  // The number of groups that use each protocol.
 };
 
 // The groups that this broker coordinates.
@@ -69,7 +71,7 @@ struct ControllerSample {
 };
 
 struct RaftSample {
-  std::string state;  // leader, candidate, voted, follower, unattached, observer
+  std::string state;  // One of leader, candidate, voted, follower, unattached and observer.
   int64_t leader = -1, epoch = 0, vote = -1;
   int64_t high_watermark = 0, log_end_offset = 0, log_end_epoch = 0;
   int64_t voters = 0, observers = 0, unknown_voter_connections = 0;
@@ -90,23 +92,25 @@ struct MemoryPoolSample {
   int64_t limit_bytes = 0;
 };
 
-// One of those that fetch for the replicas which follow leaders elsewhere.
+// The state of one replica fetcher.
 struct FetcherSample {
-  std::string client_id;  // as Kafka's thread: "ReplicaFetcherThread-0-2" follows broker 2
-  int64_t requests = 0;   // since it began
+  // The name that Apache Kafka's thread would have. "ReplicaFetcherThread-0-2" is fetcher 0 for broker 2.
+  std::string client_id;
+  int64_t requests = 0;  // The total since the fetcher started.
   int64_t bytes = 0;
-  std::vector<std::pair<TopicPartition, int64_t>> lags;  // behind the leader's high watermark, in records
+  // The distance of each replica from its leader's high watermark, in records.
+  std::vector<std::pair<TopicPartition, int64_t>> lags;
 };
 
 struct ServerSample {
-  int32_t broker_state = 0;  // BrokerState of Kafka: 3 = running
+  int32_t broker_state = 0;  // Apache Kafka's BrokerState, in which 3 means running.
   int64_t cluster_brokers = 0;
   int32_t broker_id = -1;
   std::string
       broker_address;  // The first advertised host:port. It is empty if this node is not a registered broker.
   int64_t invalid_settings = 0;
   int64_t metadata_version = 0;
-  double network_idle_ratio = 1;  // 0 to 1
+  double network_idle_ratio = 1;  // The idle ratios are between 0 and 1.
   double handler_idle_ratio = 1;
   int64_t request_queue_size = 0, response_queue_size = 0;
   int64_t memory_used_bytes = 0, memory_available_bytes = 0;
@@ -118,35 +122,40 @@ struct ServerSample {
   std::vector<ListenerSample> listeners;
   std::vector<MemoryPoolSample> memory_pools;
   std::vector<FetcherSample> fetchers;
-  int64_t failed_fetch_partitions = 0;  // that are followed and can't be fetched until their leader changes
+  // The number of follower replicas that cannot be fetched until their leader changes.
+  int64_t failed_fetch_partitions = 0;
   int64_t dead_fetchers = 0;
   int64_t max_fetch_lag = 0;
-  int64_t storage_errors = 0;  // requests that the storage refused since the start
+  int64_t storage_errors = 0;  // The number of requests that have failed in the storage layer since startup.
   int64_t damaged_replicas = 0;
   int64_t damage_found = 0;
   int64_t repairs = 0;
   int64_t scrubbed_bytes = 0;
   int64_t scrub_passes = 0;
-  std::vector<std::pair<std::string, bool>> log_directories;  // path, failed?
+  // The path of each log directory, and whether it is offline.
+  std::vector<std::pair<std::string, bool>> log_directories;
 };
 
-// Every call comes on the executor that serves the scrape, one after the other; it may suspend (to enter
-// lanes). What is asked in slices is given in any order that stays the same while a scrape lasts, starting
-// with number `from`, at most `max` rows; fewer than `max` rows mean the end. A slice of kScrapeSlice should
-// take well below a millisecond of one thread; the scraper yields in between.
+// A scrape calls the functions one at a time, in the order of their declaration, on the executor that serves
+// the scrape. They may suspend, for example to enter a lane.
 class MetricsSource {
  public:
   virtual ~MetricsSource() = default;
+  // Returns at most `max` samples, starting at index `from`. A shorter result marks the end. The order is
+  // arbitrary, but it must not change during a scrape. A slice of kScrapeSlice samples should take much less
+  // than a millisecond, because the scraper yields only between slices.
   virtual env::Task<std::vector<PartitionSample>> CollectPartitions(size_t from, size_t max) = 0;
   virtual env::Task<GroupsSample> CollectGroups() = 0;
-  virtual env::Task<std::optional<ControllerSample>> CollectController() = 0;  // nothing: no such role
+  // Returns nullopt if this node does not have the controller role.
+  virtual env::Task<std::optional<ControllerSample>> CollectController() = 0;
   virtual env::Task<RaftSample> CollectRaft() = 0;
   virtual env::Task<ServerSample> CollectServer() = 0;
 };
 
+// The number of partitions that the scraper requests at a time.
 inline constexpr size_t kScrapeSlice = 256;
 
-// All of it, as one scrape saw it.
+// All samples of one scrape.
 struct MetricsSnapshot {
   std::vector<PartitionSample> partitions;
   GroupsSample groups;

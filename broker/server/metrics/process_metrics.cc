@@ -11,11 +11,11 @@
 namespace dohle::server {
 namespace {
 
-// proc(5) counts in these; both are fixed in the interface of Linux on all that we run on.
+// The units of proc(5). The code assumes 100 clock ticks per second and 4 KiB pages.
 constexpr double kTicksPerSecond = 100;
 constexpr int64_t kPageBytes = 4096;
 
-// Files of /proc say that they have no bytes, so ReadWhole won't do.
+// Reads the first 8 KiB of a file. ReadWhole() cannot be used, because files in /proc report a size of zero.
 std::optional<std::string> ReadProc(env::FileSystem& file_system, const std::string& path) {
   const auto file = file_system.Open(path, env::OpenMode::kReadOnly);
   if (!file.ok()) return std::nullopt;
@@ -34,7 +34,7 @@ std::optional<int64_t> Number(std::string_view text) {
   return value;
 }
 
-// The number after `key` at the start of a line.
+// Returns the number that follows `key` at the start of a line.
 std::optional<int64_t> NumberAfter(std::string_view text, std::string_view key) {
   for (size_t at = text.find(key); at != std::string_view::npos; at = text.find(key, at + 1)) {
     if (at == 0 || text[at - 1] == '\n') return Number(text.substr(at + key.size()));
@@ -48,7 +48,8 @@ void One(metrics::Exposition& out, std::string_view name, Value value) {
   out.Sample({}, value);
 }
 
-// Fields are counted from 1, as proc(5) does; the second, the name, may hold spaces and is cut off before.
+// Writes the metrics from /proc/self/stat. Fields are numbered from 1, as in proc(5). Parsing starts after
+// field 2, because that is the process name and may contain spaces.
 void WriteStat(env::FileSystem& file_system, metrics::Exposition& out) {
   const auto stat = ReadProc(file_system, "/proc/self/stat");
   const size_t name_end = stat ? stat->rfind(')') : std::string::npos;
@@ -61,7 +62,7 @@ void WriteStat(env::FileSystem& file_system, metrics::Exposition& out) {
   }
   constexpr size_t kUserTime = 14, kSystemTime = 15, kThreads = 20, kStart = 22, kVirtual = 23,
                    kResident = 24;
-  // fields[3] is field 4: the state, field 3, is no number.
+  // The first three elements are placeholders for the pid, the name and the state.
   const auto field = [&](size_t number) { return number - 1 < fields.size() ? fields[number - 1] : 0; };
   One(out, "process_cpu_seconds_total",
       static_cast<double>(field(kUserTime) + field(kSystemTime)) / kTicksPerSecond);

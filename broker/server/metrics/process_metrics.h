@@ -1,4 +1,5 @@
-// process_* and linux_disk_* out of /proc/self (proc(5)). Blocks for microseconds: blocking-pool threads.
+// Reads the process_* and linux_disk_* metrics from /proc/self (see proc(5)). The functions block briefly, so
+// they should not be called on an event loop.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +10,8 @@
 
 namespace dohle::server {
 
-// What cannot be read is left out: another kernel, or no /proc.
+// Writes the process metrics to `out`. Metrics that cannot be read are omitted, for example if /proc is
+// missing.
 void WriteProcessMetrics(env::FileSystem& file_system, metrics::Exposition& out);
 
 // Returns how many file descriptors this process may open, or nothing if /proc does not provide the limit.

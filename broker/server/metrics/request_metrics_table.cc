@@ -44,7 +44,7 @@ void ApiMetrics::Answered(const RequestTimes& times) const {
   metrics_.remote_time_us.Record(times.remote_us);
   metrics_.response_queue_time_us.Record(times.response_queue_us);
   metrics_.response_send_time_us.Record(times.total_us - times.served_us - times.response_queue_us);
-  // There is no queue between reading a request and serving it, and nobody is throttled.
+  // Dohle has no request queue, and it does not throttle clients.
   metrics_.request_queue_time_us.Record(0);
   metrics_.throttle_time_us.Record(0);
   if (also_ != nullptr) also_->Answered(times);

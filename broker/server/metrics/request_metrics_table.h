@@ -1,5 +1,8 @@
-// The request metrics of every API, made when an API is first asked for: a broker that serves ten of them
-// keeps ten. Any thread; after the first request of an API and version nothing locks.
+// The request metrics of all APIs. The series of an API are created by its first request, so unused APIs take
+// no memory.
+//
+// The classes are thread-safe. After the first request of each API and version, they take a lock only to
+// count an error.
 //
 //   const ApiMetrics& api = table.For(ApiKey::kFetch);
 //   api.Request(version, bytes);  …  api.Answered(times);
@@ -22,15 +25,16 @@
 
 namespace dohle::server {
 
-// Where the time of a request went. Plain numbers: this is counted with every request.
+// The timings of one request, in microseconds.
 struct RequestTimes {
-  int64_t total_us = 0;           // from its last byte to the last byte of its answer
-  int64_t remote_us = 0;          // waiting for records, replicas, group members
-  int64_t served_us = 0;          // till the answer was ready, remote included
-  int64_t response_queue_us = 0;  // till its turn to be sent had come
+  int64_t total_us = 0;           // From the arrival of the request until its response was sent.
+  int64_t remote_us = 0;          // The time spent waiting for records, replicas or group members.
+  int64_t served_us = 0;          // From the arrival until the response was ready, including `remote_us`.
+  int64_t response_queue_us = 0;  // The time that the response waited for earlier responses.
 };
 
-// The error codes of one answer: most are 0, and that is all that most answers have.
+// The error codes of one response. Successes are only counted, so a response without errors allocates
+// nothing.
 struct ErrorTally {
   uint32_t none = 0;
   std::vector<int16_t> others;
@@ -44,22 +48,26 @@ struct ErrorTally {
   }
 };
 
+// The metrics of one API.
 class ApiMetrics {
  public:
   ApiMetrics(const ServerMetrics& server, std::string name) : ApiMetrics(server, std::move(name), nullptr) {}
   ~ApiMetrics();
 
+  // Counts a request of `bytes` bytes when it arrives.
   void Request(int16_t version, uint64_t bytes) const;
+  // Counts the error codes of a response.
   void Errors(const ErrorTally& errors) const;
+  // Records the timings of a completed request.
   void Answered(const RequestTimes& times) const;
 
-  // Kafka counts fetches twice: as "Fetch", and by who fetches. That is known once the request is decoded,
-  // and counted here; what is told of it later goes to what this returns, which tells "Fetch" too. Only of
-  // "Fetch".
+  // Counts a decoded Fetch request under FetchFollower or FetchConsumer, as Apache Kafka does in addition to
+  // counting it under Fetch. Returns the metrics that the request must use from then on, which also update
+  // those of Fetch. Must only be called on the metrics of the Fetch API.
   const ApiMetrics& FetchBy(bool follower, int16_t version, uint64_t bytes) const;
 
  private:
-  // `also` is told of answers too, and outlives this. May be null.
+  // Errors and timings are also recorded in `also`, which may be null and must outlive this object.
   ApiMetrics(const ServerMetrics& server, std::string name, const ApiMetrics* also);
 
   static constexpr size_t kMostVersions = 32;
@@ -74,17 +82,17 @@ class ApiMetrics {
   const RequestMetrics metrics_;
   const metrics::Counter no_error_;
   mutable std::array<std::atomic<const metrics::Counter*>, kMostVersions> by_version_{};
-  mutable std::mutex mutex_;  // held while a series is made or an error is counted
+  mutable std::mutex mutex_;  // Held while a series is created or an error counter is looked up.
   mutable std::deque<metrics::Counter> versions_;
   mutable std::map<int16_t, metrics::Counter> errors_;
 };
 
 class RequestMetricsTable {
  public:
-  // `server` outlives the table.
+  // `server` must outlive this object.
   explicit RequestMetricsTable(const ServerMetrics& server) : server_(server) {}
 
-  // Lives as long as the table.
+  // Returns the metrics of an API. They live as long as the table.
   const ApiMetrics& For(kafka::ApiKey key);
 
  private:

@@ -50,7 +50,7 @@ TEST(RequestMetricsTable, CountsRequestsErrorsAndTimes) {
   EXPECT_THAT(text, Not(HasSubstr("Heartbeat"))) << "nobody asked for it";
 }
 
-TEST(RequestMetricsTable, FetchesCountOnceMoreByWhoFetches) {
+TEST(RequestMetricsTable, CountsFetchesAlsoByFollowerAndConsumer) {
   metrics::Registry registry;
   const ServerMetrics server(registry);
   RequestMetricsTable table(server);
@@ -74,7 +74,7 @@ TEST(RequestMetricsTable, FetchesCountOnceMoreByWhoFetches) {
   }
 }
 
-TEST(RequestMetricsTable, FirstRequestsComeOnManyThreads) {
+TEST(RequestMetricsTable, HandlesConcurrentFirstRequests) {
   constexpr int kThreads = 4;
   constexpr int kRequests = 1000;
   metrics::Registry registry;

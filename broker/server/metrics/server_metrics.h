@@ -1,8 +1,8 @@
-// What the broker counts while it works. Made once; handles are copied to whoever counts. Any thread.
+// The counters and histograms that the broker updates while it runs. The broker creates one ServerMetrics
+// object, and each component copies the handles that it needs. All of them may be used on any thread.
 //
-//   topic.metrics = server_metrics.ForTopic("orders");      // kept by the topic or partition
-//   topic.metrics.BytesIn(n);                               // counts for the topic and for all
-//   auto& fetch = server_metrics.ForRequest("Fetch");       // kept by the dispatcher
+//   topic.metrics = server_metrics.ForTopic("orders");  // The topic or partition keeps the handle.
+//   topic.metrics.BytesIn(n);                           // This updates the topic's series and the total.
 #pragma once
 
 #include <array>
@@ -16,10 +16,11 @@
 
 namespace dohle::server {
 
-// Kafka's BrokerTopicMetrics: each number for one topic and, in the series without a topic, for all.
+// The equivalent of Apache Kafka's BrokerTopicMetrics. Each function updates the series of one topic and the
+// total, which is the series without a topic label.
 class TopicMetrics {
  public:
-  TopicMetrics() = default;  // counts into nothing
+  TopicMetrics() = default;  // A default-constructed object discards all updates.
 
   void BytesIn(uint64_t n) const { Count(bytes_in_, n); }
   void BytesOut(uint64_t n) const { Count(bytes_out_, n); }
@@ -44,7 +45,7 @@ class TopicMetrics {
   Pair produce_requests_, failed_produce_requests_, fetch_requests_, failed_fetch_requests_;
 };
 
-// Kafka's RequestMetrics of one API. Times are recorded in microseconds.
+// The equivalent of Apache Kafka's RequestMetrics for one API. Times are recorded in microseconds.
 struct RequestMetrics {
   metrics::Histogram total_time_us;
   metrics::Histogram request_queue_time_us;
@@ -56,7 +57,7 @@ struct RequestMetrics {
   metrics::Histogram request_bytes;
 };
 
-// Of one listener on one event loop.
+// The metrics of one listener on one event loop.
 struct ListenerMetrics {
   metrics::Counter connections_created;
   metrics::Counter connections_closed;
@@ -69,14 +70,17 @@ struct ListenerMetrics {
 };
 
 struct ServerMetrics {
-  // `registry` outlives this.
+  // `registry` must outlive this object.
   explicit ServerMetrics(metrics::Registry& registry);
 
+  // Returns handles to the series of `topic`. The series are removed when their last handle is destroyed.
   TopicMetrics ForTopic(std::string_view topic) const;
-  // `request` as Kafka names it: the API's name, and for fetches "Fetch", "FetchConsumer", "FetchFollower".
+  // `request` is Apache Kafka's name for the request type. That is the name of an API, "FetchConsumer" or
+  // "FetchFollower".
   RequestMetrics ForRequest(std::string_view request) const;
   metrics::Counter Requests(std::string_view request, int16_t version) const;
-  metrics::Counter Errors(std::string_view request, std::string_view error) const;  // "NONE", …
+  // `error` is the name of an error code, for example "NONE".
+  metrics::Counter Errors(std::string_view request, std::string_view error) const;
   ListenerMetrics ForListener(std::string_view listener, int event_loop) const;
 
   metrics::Registry& registry;
@@ -110,7 +114,8 @@ struct ServerMetrics {
  private:
   TopicMetrics::Pair OfTopic(std::string_view name, std::string_view topic) const;
 
-  std::vector<metrics::Counter> totals_;  // keeps the series without a topic, whatever topics come and go
+  // Handles that keep the totals alive when all topics have been deleted.
+  std::vector<metrics::Counter> totals_;
 };
 
 }  // namespace dohle::server

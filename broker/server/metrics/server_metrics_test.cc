@@ -20,9 +20,9 @@ TEST(MetricCatalogue, IsOrderedAndComplete) {
   }
 }
 
-// What the public dashboards for Kafka, KRaft and consumer lag query of a broker. MetricNamed aborts if one
-// is missing.
-TEST(MetricCatalogue, HasWhatDashboardsQuery) {
+// The public dashboards for Kafka, KRaft and consumer lag query these metrics. MetricNamed() aborts if one is
+// missing.
+TEST(MetricCatalogue, ContainsMetricsThatDashboardsQuery) {
   for (const char* name : {"kafka_cluster_partition_atminisr",
                            "kafka_cluster_partition_underminisr",
                            "kafka_consumergroup_current_offset",
@@ -71,7 +71,7 @@ TEST(MetricCatalogue, HasWhatDashboardsQuery) {
   }
 }
 
-TEST(ServerMetrics, CountsForTheTopicAndForAll) {
+TEST(ServerMetrics, CountsPerTopicAndInTotal) {
   metrics::Registry registry;
   ServerMetrics server(registry);
   {

@@ -19,7 +19,7 @@ void One(Exposition& out, std::string_view name, int64_t value) {
   out.Sample({}, value);
 }
 
-// Indices in text are made once a partition, not once a sample.
+// A partition together with its index as text, which is formatted only once for all of its series.
 struct Row {
   const PartitionSample* sample;
   std::string partition;

@@ -1,4 +1,4 @@
-// Writes a snapshot as the metrics of the catalogue. Pure; runs on a blocking-pool thread.
+// Formats a MetricsSnapshot as Prometheus metrics. This can take milliseconds, so it runs on an I/O thread.
 #pragma once
 
 #include "broker/server/metrics/metrics_source.h"
@@ -6,7 +6,8 @@
 
 namespace dohle::server {
 
-// Sorts the snapshot's rows by name on the way.
+// Writes the metrics of `snapshot` to `out`. As a side effect, it sorts `snapshot.partitions` by topic and
+// index.
 void WriteSnapshot(MetricsSnapshot& snapshot, metrics::Exposition& out);
 
 }  // namespace dohle::server

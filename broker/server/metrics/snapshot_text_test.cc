@@ -8,7 +8,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST(SnapshotText, WhatAFetcherFollows) {
+TEST(SnapshotText, WritesFetcherMetrics) {
   MetricsSnapshot snapshot;
   FetcherSample& fetcher = snapshot.server.fetchers.emplace_back();
   fetcher.client_id = "ReplicaFetcherThread-0-2";
