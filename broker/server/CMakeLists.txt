@@ -2,7 +2,7 @@ add_subdirectory(config)
 add_subdirectory(metrics)
 add_subdirectory(handlers)
 
-# Connections and dispatch: everything but the APIs themselves.
+# The listeners, the connections and the dispatcher. The handlers of the APIs are in handlers/.
 dohle_library(broker_connections
   SRCS client_connection.cc connection_quotas.cc connection_rate.cc dispatcher.cc error_mapping.cc eviction_policy.cc
        fetch_session.cc fetch_session_use.cc frame_reader.cc kafka_server.cc memory_account.cc memory_budget.cc request_context.cc
@@ -13,7 +13,7 @@ dohle_test(broker_connections_test
        kafka_server_test.cc memory_budget_test.cc
   DEPS broker_connections env_posix env_sim)
 
-# What stands behind the handlers.
+# The services that the request handlers use.
 dohle_library(broker_services
   SRCS alter_checks.cc alter_partition_sender.cc auto_topic_creation.cc awaited_heartbeats.cc config_answers.cc config_validator.cc
        controller_duties.cc departed_brokers.cc failure_detector.cc forwarding.cc group_partitions.cc live_config.cc
@@ -31,7 +31,7 @@ dohle_test(broker_controller_channel_test
   SRCS controller_channel_test.cc failure_detector_test.cc forwarding_test.cc registration_test.cc
   DEPS broker_services env_sim env_posix)
 
-# Metrics and health over HTTP.
+# The HTTP endpoint for metrics and health probes.
 dohle_library(broker_admin
   SRCS admin_endpoint.cc broker_metrics_source.cc group_lag_monitor.cc
   DEPS http broker_metrics broker_services broker_connections)

@@ -1,4 +1,4 @@
-// Limits the size of text from outside that is repeated in an error message or in the log.
+// Limits the size of untrusted text that is quoted in an error message or in the log.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,8 @@
-// /metrics, /healthz, /readyz and /version of a broker over its whole life: it listens before anything is
-// recovered and is the last to go.
+// The broker's HTTP endpoint, which serves /metrics, /healthz, /readyz and /version. It starts listening
+// before log recovery and stops last, so that liveness probes succeed for the whole life of the process.
 //
-// Made, and told what has become of the broker, by the composition root; answers on any executor.
+// The broker creates the endpoint at startup and notifies it of state changes with Ready() and NotReady().
+// HTTP requests are served on any executor.
 #pragma once
 
 #include <atomic>
@@ -17,19 +18,22 @@ namespace dohle::server {
 
 class AdminEndpoint {
  public:
-  // kUnavailable with what to do if the address is taken. The environment outlives the endpoint, and the
-  // endpoint the environment's Stop. `version` is what /version answers.
+  // Starts listening on `endpoint`. /readyz and /metrics return 503 until Ready() is called, and /version
+  // returns `version`. Returns kUnavailable if the address is already in use.
+  //
+  // `env` must outlive the returned object, which must not be destroyed before the environment has stopped.
   static StatusOr<std::unique_ptr<AdminEndpoint>> Listen(env::Env& env, const env::Endpoint& endpoint,
                                                          std::string version, http::HttpLimits limits = {});
 
-  // The broker serves: /readyz says so and /metrics answers. `scraper` outlives the environment's Stop. Once.
+  // Marks the broker as ready, so that /readyz and /metrics return 200. Must be called at most once.
+  // `scraper` must stay alive until the environment has stopped.
   void Ready(MetricsScraper* scraper);
-  // The broker stops: 503 from now on.
+  // Marks the broker as shutting down, so that /readyz and /metrics return 503.
   void NotReady() { ready_ = false; }
-  // Answers nobody any more.
+  // Stops the HTTP server.
   void Stop();
 
-  // "http://localhost:9404/metrics"
+  // Returns the URL of the metrics, for example "http://localhost:9404/metrics".
   std::string metrics_url() const;
 
  private:

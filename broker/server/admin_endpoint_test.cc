@@ -21,7 +21,7 @@ using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-// Holds up scrapes for a moment, and says whether two were under way at a time.
+// Delays each scrape briefly, and records whether two scrapes overlapped.
 class SlowSource : public MetricsSource {
  public:
   env::Task<std::vector<PartitionSample>> CollectPartitions(size_t, size_t) override {
@@ -95,11 +95,11 @@ TEST_F(AdminEndpointTest, IsReadyWhileTheBrokerServes) {
   EXPECT_THAT(Ask("/healthz").get(), StartsWith("HTTP/1.1 200"));
 }
 
-TEST_F(AdminEndpointTest, TellsItsVersionBeforeItServes) {
+TEST_F(AdminEndpointTest, ServesVersionBeforeBrokerIsReady) {
   EXPECT_THAT(Ask("/version").get(), AllOf(StartsWith("HTTP/1.1 200"), EndsWith("\r\n\r\n1.2.3\n")));
 }
 
-TEST_F(AdminEndpointTest, ScrapesFollowEachOther) {
+TEST_F(AdminEndpointTest, ScrapesDoNotOverlap) {
   admin_->Ready(&scraper_);
   std::vector<std::future<std::string>> answers;
   for (int i = 0; i < 8; ++i) answers.push_back(Ask("/metrics"));
@@ -108,7 +108,7 @@ TEST_F(AdminEndpointTest, ScrapesFollowEachOther) {
   EXPECT_FALSE(source_.overlapped);
 }
 
-TEST_F(AdminEndpointTest, SaysWhatToDoWhenThePortIsTaken) {
+TEST_F(AdminEndpointTest, ErrorNamesSettingWhenPortIsInUse) {
   const auto second = AdminEndpoint::Listen(posix_.env(), {"127.0.0.1", port_}, "1.2.3");
   ASSERT_FALSE(second.ok());
   EXPECT_THAT(std::string(second.status().message()), HasSubstr("metrics.port"));

@@ -1,6 +1,10 @@
-// What the broker that got AlterConfigs or IncrementalAlterConfigs does with it before the active controller
-// sees it, as Kafka's ConfigAdminManager: BROKER resources are checked against this broker's configuration,
-// BROKER_LOGGER resources are for this broker alone, and what is refused here isn't forwarded.
+// The preprocessing that a broker applies to AlterConfigs and IncrementalAlterConfigs requests before it
+// forwards them to the active controller. It corresponds to Apache Kafka's ConfigAdminManager.
+//
+// BROKER resources are validated against this broker's configuration. BROKER_LOGGER resources are applied
+// locally and never forwarded. Resources that fail validation are not forwarded either.
+//
+// The functions run on the executor of the request's connection.
 #pragma once
 
 #include <cstdint>
@@ -23,22 +27,30 @@ namespace dohle::server {
 
 class RequestContext;
 
-// One resource of the request.
+// The requested changes to one resource.
 struct ResourceChange {
+  // The resource type, as it is encoded in the Kafka protocol.
   int8_t type = 0;
   std::string name;
   std::vector<ConfigChange> changes;
-  bool replaces_all = false;  // AlterConfigs: what isn't named is removed
+  // True for AlterConfigs, which removes all settings that the request does not list.
+  bool replaces_all = false;
   bool validate_only = false;
 };
 
-// The answer if it is settled here; nothing if the controller is to be asked. A controller's listener settles
-// nothing: what comes in there has been through a broker, or is meant for any of them.
+// Validates `resource`, and applies it if it is a BROKER_LOGGER resource. Returns the final result if the
+// resource was rejected or handled locally. That result may be a success. Returns nullopt if the resource
+// must be forwarded to the active controller.
+//
+// On a controller listener the function always returns nullopt, because such a request has already been
+// checked by a broker or is not addressed to a particular broker.
 std::optional<ConfigError> SettleHere(const RequestContext& context, const ResourceChange& resource);
 
+// The type and the name of a resource.
 using ResourceKey = std::pair<int8_t, std::string>;
 
-// The answers of both requests are alike: one for each resource, in the request's order.
+// Builds the result for one resource. `Result` is the per-resource result type of either API. An empty
+// `message` is encoded as null.
 template <typename Result>
 Result AlterAnswer(const ResourceKey& resource, int16_t error_code, std::string_view message) {
   Result result;
@@ -53,8 +65,12 @@ Result AlterAnswer(const ResourceKey& resource, int16_t error_code, std::string_
   return result;
 }
 
-// Splits `request` into answers that are settled here and the request that is to be forwarded (which borrows
-// from `request`). `to_change` makes a ResourceChange of a resource. Other requests run in between.
+// Calls SettleHere() for each resource of `request`, and returns the results that are final. The remaining
+// resources are appended to `forward`, which then borrows from `request`. A resource that appears more than
+// once is rejected with INVALID_REQUEST.
+//
+// `to_change` converts a resource of the request to a ResourceChange. The function yields periodically, so
+// that a large request does not block the event loop.
 template <typename Request, typename Result, typename ToChange>
 env::Task<std::map<ResourceKey, Result>> SettleAll(const RequestContext& context, const Request& request,
                                                    Request* forward, ToChange to_change) {
@@ -86,8 +102,8 @@ env::Task<std::map<ResourceKey, Result>> SettleAll(const RequestContext& context
   co_return settled;
 }
 
-// Adds what the controller said of the forwarded resources: its answers, or for each of them why there are
-// none.
+// Adds the results for the resources in `forward` to `answers`. `done` is the controller's response. If
+// `done` is an error, every forwarded resource gets that error.
 template <typename Request, typename Response, typename Result>
 void AddControllersAnswers(const Request& forward, StatusOr<Response> done,
                            std::map<ResourceKey, Result>* answers) {
@@ -105,7 +121,7 @@ void AddControllersAnswers(const Request& forward, StatusOr<Response> done,
   }
 }
 
-// Both parts of the answers, in the order of the request.
+// Builds the response from `answers`, with one result for each distinct resource in the order of `request`.
 template <typename Request, typename Response, typename Result>
 Response InOrder(const Request& request, std::map<ResourceKey, Result> answers) {
   Response response;

@@ -21,7 +21,7 @@ using replica::IsrVerdict;
 
 constexpr absl::Duration kPatience = absl::Minutes(1);
 constexpr absl::Duration kPause = absl::Milliseconds(50);
-constexpr size_t kMostPartitions = 10'000;  // in one request
+constexpr size_t kMostPartitions = 10'000;  // The maximum number of partitions in one request.
 
 using PartitionKey = std::pair<TopicId, PartitionIndex>;
 
@@ -111,7 +111,7 @@ env::Task<void> AlterPartitionSender::SendAll() {
       stopped_ = true;
       break;
     }
-    // STALE_BROKER_EPOCH among them: the broker registers anew.
+    // STALE_BROKER_EPOCH is retried too, because the broker will register again and get a new epoch.
     log::Warning("server", "AlterPartition: {}",
                  answer.ok() ? kafka::Name(static_cast<kafka::ErrorCode>(answer->message.error_code))
                              : Message(answer.status()));

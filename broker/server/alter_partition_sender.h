@@ -1,8 +1,10 @@
-// Brings the ISR changes of this broker's partitions to the active controller: what waits goes in one
-// AlterPartition, one of which is under way at a time (KIP-497). What the request as a whole fails with
-// passes, and it is sent again.
+// Sends the ISR changes of the partitions that this broker leads to the active controller (KIP-497).
 //
-// Propose: any executor; the rest lives on the first one.
+// At most one AlterPartition request is in flight. Proposals that arrive in the meantime are batched into the
+// next request. If a request fails as a whole, the error is treated as transient, and the proposals are
+// retried until Stop() is called.
+//
+// Propose() may be called on any executor. All other state belongs to the environment's first executor.
 #pragma once
 
 #include <deque>
@@ -24,14 +26,16 @@ class OwnBrokerEpoch;
 
 class AlterPartitionSender : public replica::IsrUpdates {
  public:
-  // All outlive the sender.
+  // `epoch`, `controller` and `env` must outlive this object.
   AlterPartitionSender(NodeId node_id, const OwnBrokerEpoch& epoch, ControllerChannel& controller,
                        env::Env& env)
       : node_id_(node_id), epoch_(epoch), controller_(controller), env_(env) {}
 
+  // Queues `proposal` and returns the controller's result for its partition. Returns kCancelled if the sender
+  // or the controller channel has been stopped.
   env::Task<StatusOr<replica::IsrVerdict>> Propose(replica::IsrProposal proposal) override;
-  // Everything that waits ends with kCancelled, now and in future. Before the channel is stopped; on the
-  // first executor.
+  // Fails all queued and future proposals with kCancelled. Must be called on the first executor, before the
+  // controller channel is stopped.
   void Stop();
 
  private:
@@ -42,9 +46,11 @@ class AlterPartitionSender : public replica::IsrUpdates {
 
   env::Task<void> Add(Waiting waiting);
   env::Task<void> SendAll();
-  // What can go together: one proposal for each partition.
+  // Removes the proposals for the next request from the queue. A request can contain only one proposal for
+  // each partition.
   std::vector<Waiting> TakeBatch();
-  // Gives everybody its verdict; who got none waits again.
+  // Completes each proposal in `batch` with its result from `response`. Proposals that have no result are
+  // queued again.
   void Tell(std::vector<Waiting> batch, const kafka::AlterPartitionResponse& response);
   void CancelAll();
 

@@ -20,7 +20,8 @@ namespace {
 using kafka::CreateTopicsRequest;
 
 constexpr int32_t kBrokerDefault = -1;
-constexpr absl::Duration kCreationTimeout = absl::Seconds(5);  // clients ask again by themselves
+// The timeout can be short, because clients retry.
+constexpr absl::Duration kCreationTimeout = absl::Seconds(5);
 // The controller refuses a whole request that needs more than 10,000 records. This limit is much lower, so
 // that the brokers can create the logs before the client's request times out.
 constexpr int64_t kMaxPartitionsPerRequest = 1000;
@@ -34,7 +35,7 @@ void AddConfig(std::string_view name, std::string value, CreateTopicsRequest::Cr
   topic->configs.push_back(std::move(config));
 }
 
-// Kafka's settings of __consumer_offsets (GroupCoordinatorService.groupMetadataTopicConfigs).
+// Applies Apache Kafka's settings for __consumer_offsets (GroupCoordinatorService.groupMetadataTopicConfigs).
 void MakeOffsetsTopic(const InternalTopicConfig& config, CreateTopicsRequest::CreatableTopic* topic) {
   topic->num_partitions = config.num_partitions;
   topic->replication_factor = config.replication_factor;

@@ -1,4 +1,5 @@
-// Topics that come into being because somebody uses them: auto.create.topics.enable, and the internal topics.
+// Creates topics on first use. This applies to internal topics, and to all topics if
+// auto.create.topics.enable is set.
 #pragma once
 
 #include <string>
@@ -12,8 +13,9 @@ namespace dohle::server {
 
 struct Services;
 
-// Creates the topics with the broker's defaults (internal ones with theirs) and waits until they can be used.
-// Returns what failed, by name; a topic that somebody else created meanwhile is no failure.
+// Creates the topics with the broker's defaults and waits for the active controller's response.
+// __consumer_offsets is created with its own settings. Returns the error code of each topic that could not be
+// created. A topic that already exists does not count as a failure.
 //
 // One call creates a limited number of partitions, but it always attempts the first topic. The topics that
 // it leaves out fail with UNKNOWN_TOPIC_OR_PARTITION, and a later call can create them.

@@ -22,6 +22,8 @@ env::Task<void> AwaitedHeartbeats::Publish(const metadata::MetadataUpdate& updat
 }
 
 void AwaitedHeartbeats::OnApplied() {
+  // Waking the heartbeat loop in Publish() would be too early, because the heartbeat reports the applied
+  // offset, which advances only after all publishers have finished.
   if (std::exchange(awaited_, false)) channel_.Wake();
 }
 

@@ -1,10 +1,12 @@
-// Has this broker say at once what the controller waits to hear of it (KIP-631):
+// Triggers an immediate broker heartbeat when the controller is waiting for this broker's metadata offset
+// (KIP-631). This happens in two cases:
 //
-// - who leads in place of one that is stopped: that one is let go when all others know, and if they said so
-//   in their turn only, each stop would take up to broker.heartbeat.interval.ms;
-// - that it has read its own registration, from when on it may lead.
+//  - Another broker is in controlled shutdown. It may only stop when all other brokers have applied the
+//    leader changes. With periodic heartbeats alone, each shutdown would take up to
+//    broker.heartbeat.interval.ms.
+//  - This broker has applied its own registration record. The controller can then unfence it.
 //
-// Published to on the metadata log's executor.
+// The publisher's functions run on the executor of the metadata log.
 #pragma once
 
 #include <string_view>
@@ -16,12 +18,13 @@ namespace dohle::server {
 
 class ControllerChannel;
 
-// Whether a broker other than `own_id` waits to be let go.
+// Returns whether a broker other than `own_id` is in controlled shutdown and has not been fenced yet.
 bool AnotherLeaves(const metadata::MetadataImage& image, NodeId own_id);
 
 class AwaitedHeartbeats : public metadata::MetadataPublisher {
  public:
-  // `channel`, at which the heartbeats wait for their turn, outlives it.
+  // The heartbeat loop sleeps in ControllerChannel::WaitForChange(), and this class wakes it through
+  // `channel`. `channel` must outlive this object.
   AwaitedHeartbeats(NodeId own_id, ControllerChannel& channel) : own_id_(own_id), channel_(channel) {}
 
   std::string_view name() const override { return "awaited heartbeats"; }
@@ -31,6 +34,7 @@ class AwaitedHeartbeats : public metadata::MetadataPublisher {
  private:
   const NodeId own_id_;
   ControllerChannel& channel_;
+  // True if the update that is being published requires an immediate heartbeat.
   bool awaited_ = false;
 };
 

@@ -27,7 +27,7 @@ namespace dohle::server {
 namespace {
 
 constexpr double kUnknown = std::numeric_limits<double>::quiet_NaN();
-constexpr int32_t kRunning = 3;  // BrokerState of Kafka
+constexpr int32_t kRunning = 3;  // BrokerState.RUNNING in Apache Kafka.
 
 void CountGroup(const coordinator::GroupView& view, GroupCounts* counts) {
   using coordinator::GroupState;
@@ -164,7 +164,7 @@ void BrokerMetricsSource::NoteCluster(const metadata::PartitionRegistration& reg
       sample->replicas - static_cast<int32_t>(std::ranges::count_if(registration.replicas, [&](NodeId id) {
         return std::ranges::count(registration.adding_replicas, id) > 0;
       }));
-  // More than all replicas are never asked for.
+  // The effective min.insync.replicas never exceeds the number of replicas.
   sample->min_insync_replicas = std::min(sample->min_insync_replicas, sample->replicas);
   sample->in_sync_replicas = static_cast<int32_t>(registration.isr.size());
 }
@@ -261,7 +261,7 @@ env::Task<RaftSample> BrokerMetricsSource::CollectRaft() {
 
 env::Task<ServerSample> BrokerMetricsSource::CollectServer() {
   ServerSample sample;
-  sample.broker_state = kRunning;  // otherwise nobody scrapes
+  sample.broker_state = kRunning;  // Metrics are only served while the broker is running.
   for (const auto& [id, broker] : image_->cluster.brokers) sample.cluster_brokers += !broker.fenced;
   const metadata::BrokerRegistration* self = image_->cluster.Broker(services_.node_id);
   if (self != nullptr && !self->endpoints.empty()) {

@@ -1,7 +1,10 @@
-// What a scrape sees of the broker: partitions, groups with their lag, controller, quorum, connections.
+// Collects the broker's state for a metrics scrape: partitions, groups and their lag, the controller, the
+// metadata quorum and connections.
 //
-// One scrape at a time (AdminEndpoint sees to it); each on any executor. What walks over everything (sorting
-// the partitions, counting the cluster's) runs on an I/O thread, the rest in slices.
+// A scrape may run on any executor, but scrapes must not overlap. AdminEndpoint ensures that. A scrape must
+// start with CollectPartitions(0, ...), which takes a snapshot of the metadata, and it ends with
+// CollectServer(), which releases the snapshot. Work that visits all partitions at once runs on an I/O
+// thread. The remaining work is split into slices, so that it does not block the event loop.
 #pragma once
 
 #include <atomic>
@@ -37,8 +40,8 @@ class BrokerMetricsSource : public MetricsSource {
  public:
   using CheckLogs = std::function<env::Task<replica::LogsHealth>()>;
 
-  // All outlive the source. `servers`: with the connections; may be empty. `check_logs`:
-  // ReplicaSet::CheckHealth.
+  // `servers` provides the connection and memory metrics, and may be empty. `check_logs` calls
+  // ReplicaSet::CheckHealth(). `services` and the servers must outlive this object.
   BrokerMetricsSource(Services& services, std::vector<const KafkaServer*> servers, CheckLogs check_logs);
 
   env::Task<std::vector<PartitionSample>> CollectPartitions(size_t from, size_t max) override;
@@ -52,9 +55,10 @@ class BrokerMetricsSource : public MetricsSource {
 
  private:
   env::Task<void> BeginScrape();
+  // Copies the partition's leader and replica counts from the cluster metadata into `sample`.
   void NoteCluster(const metadata::PartitionRegistration& registration, PartitionSample* sample) const;
   int32_t MinInsyncReplicas(std::string_view topic) const;
-  // The part of the time since the last scrape that the event loops slept.
+  // Returns the fraction of time that the event loops were idle since the previous call.
   double TakeIdleRatio();
 
   Services& services_;
@@ -62,11 +66,12 @@ class BrokerMetricsSource : public MetricsSource {
   const CheckLogs check_logs_;
   GroupLagMonitor lag_monitor_;
 
-  // Of the scrape under way.
+  // The state of the scrape in progress.
   metadata::ImagePtr image_;
   std::vector<std::shared_ptr<replica::Partition>> partitions_;
   double idle_ratio_ = 1;
 
+  // The values at the previous scrape, from which the idle ratio and the metadata append rate are computed.
   env::MonotonicTime idle_since_;
   absl::Duration busy_before_;
   env::MonotonicTime rate_since_;

@@ -119,7 +119,8 @@ class BrokerMetricsSourceTest : public ::testing::Test {
     return done.get_future().get();
   }
 
-  // Topic t of two partitions on brokers 1 and 2, broker 2 out of sync; partition 1 is reassigned.
+  // Publishes topic t with two partitions on brokers 1 and 2. Broker 2 is out of sync, and partition 1 is
+  // being reassigned.
   void PublishImage() {
     auto image = std::make_shared<metadata::MetadataImage>();
     metadata::TopicImage topic;
@@ -174,7 +175,7 @@ class BrokerMetricsSourceTest : public ::testing::Test {
     topic.name = "t";
     topic.topic_id = kTopic;
     topic.partitions.push_back({partition, offset});
-    // Loading, though there is nothing, takes a moment.
+    // The coordinator needs a moment to load its partition, even though the partition is empty.
     for (;;) {
       const auto response = Run(groups_.OffsetCommit(request, 9, nullptr));
       const int16_t error = response.topics.at(0).partitions.at(0).error_code;
@@ -207,7 +208,7 @@ class BrokerMetricsSourceTest : public ::testing::Test {
   std::unique_ptr<BrokerMetricsSource> source_;
 };
 
-TEST_F(BrokerMetricsSourceTest, PartitionsComeInSlices) {
+TEST_F(BrokerMetricsSourceTest, CollectsPartitionsInSlices) {
   AddPartition(1);
   const auto zero = AddPartition(0);
   Append(*zero, 1000);
@@ -233,14 +234,14 @@ TEST_F(BrokerMetricsSourceTest, PartitionsComeInSlices) {
   EXPECT_TRUE(Run(source_->CollectPartitions(2, 1)).empty());
 }
 
-TEST_F(BrokerMetricsSourceTest, LagInRecordsAndInSeconds) {
+TEST_F(BrokerMetricsSourceTest, ReportsLagInRecordsAndSeconds) {
   const auto zero = AddPartition(0);
   const int64_t now_ms = posix_.env().clock.WallTimeMs();
   Append(*zero, now_ms - 100'000);
   Append(*zero, now_ms - 50'000);
   Append(*zero, now_ms - 20'000);
   Commit(0, 1);
-  Commit(1, 7);  // a partition that isn't here
+  Commit(1, 7);  // This broker has no replica of partition 1.
   auto offsets = Offsets();
   ASSERT_EQ(offsets.size(), 2U);
   EXPECT_EQ(offsets[0].committed, 1);
@@ -265,7 +266,7 @@ TEST_F(BrokerMetricsSourceTest, LagInRecordsAndInSeconds) {
   EXPECT_EQ(Offsets()[0].records, 0) << "never below nothing";
 }
 
-TEST_F(BrokerMetricsSourceTest, ControllerAndQuorum) {
+TEST_F(BrokerMetricsSourceTest, ReportsControllerQuorumAndServerMetrics) {
   Run(source_->CollectPartitions(0, kScrapeSlice));
   const auto controller = Run(source_->CollectController());
   ASSERT_TRUE(controller.has_value());

@@ -13,7 +13,7 @@
 namespace dohle::server {
 namespace {
 
-constexpr size_t kSizeBytes = 4;  // before each request
+constexpr size_t kSizeBytes = 4;  // The length of the size prefix of a request.
 
 using Wait = MemoryAccount::Wait;
 
@@ -28,14 +28,14 @@ int64_t Us(env::MonotonicTime from, env::MonotonicTime to) {
 // Returns whether the request is a JoinGroup or SyncGroup request, which may wait for many minutes.
 bool WaitsForGroup(const RequestContext& context) { return context.discard_request != nullptr; }
 
-// An answered request, for its metrics.
+// The timings of a completed request, which are recorded in the metrics after its response has been sent.
 struct Sent {
   const ApiMetrics* metrics;
   env::MonotonicTime received;
   env::MonotonicTime served;
   int64_t remote_us;
 
-  // Its answer was sent from `began` to `ended`, with those before and behind it.
+  // Records the timings. `began` and `ended` delimit the write of the batch that contained the response.
   void Count(env::MonotonicTime began, env::MonotonicTime ended) const {
     RequestTimes times;
     times.total_us = Us(received, ended);
@@ -209,7 +209,7 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
   env::MonotonicTime turn_began = last_active_;
   while (!stream_->closed()) {
     if (Us(turn_began, last_active_) > kLongestTurnUs) {
-      // By a timer: what has arrived at other connections is looked at before.
+      // A zero timer makes the event loop poll the other connections before this one continues.
       co_await env::Sleep(absl::ZeroDuration());
       turn_began = clock.Now();
     }
@@ -228,9 +228,9 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
     exchange->overhead_bytes = kRequestOverheadBytes;
     memory_.Charge(exchange->overhead_bytes);
     UpdateHandlerWait();
-    // A handler that has waited before it says so finds the reader asleep.
+    // If the handler suspends before it calls AllowNext(), the read loop is suspended too and must be woken.
     exchange->context.OnNextAllowed([this] { WakeReader(); });
-    // Runs here and now up to its first wait; most requests never wait.
+    // The task runs inline until it first suspends. Most requests complete without suspending.
     env::Spawn(stream_->executor(), Answer(self, exchange));
     co_await GoOn{this};
   }
@@ -287,7 +287,7 @@ env::Task<void> ClientConnection::WriteAnswers([[maybe_unused]] std::shared_ptr<
       ++answered;
     }
     UpdateHandlerWait();
-    if (!close) WakeReader();  // before the client has taken them
+    if (!close) WakeReader();  // The next request need not wait until the client has read these responses.
     if (!answers.empty() && !stream_->closed()) {
       Status written = co_await WriteBatch(answers);
       if (!written.ok()) close = CloseReason::kClient;
@@ -306,14 +306,15 @@ env::Task<void> ClientConnection::WriteAnswers([[maybe_unused]] std::shared_ptr<
 
 namespace {
 
-// What remains to be sent of one piece of an answer.
+// The unsent part of a contiguous piece of a response.
 struct Piece {
-  std::string_view bytes;                 // if not empty: send these
-  const env::FileSlice* slice = nullptr;  // else: send this
+  std::string_view bytes;                 // The bytes to send, if the piece is in memory.
+  const env::FileSlice* slice = nullptr;  // The file range to send, if `bytes` is empty.
   uint64_t done = 0;
 };
 
-// Records that are few go out with what stands around them, in one write and one packet.
+// Splits responses into pieces for writing. Small file ranges are copied into memory, so that they are sent
+// in the same write and the same packet as the surrounding bytes.
 class Pieces {
  public:
   explicit Pieces(MemoryAccount& memory) : memory_(memory) {}
@@ -364,7 +365,7 @@ class Pieces {
   uint64_t copied_ = 0;
 };
 
-// Forgets what one gathered write has sent.
+// Advances past the `bytes` that a gathered write has sent.
 void Advance(std::span<Piece> pieces, size_t* first, size_t bytes) {
   while (bytes > 0) {
     Piece& piece = pieces[*first];

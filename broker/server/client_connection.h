@@ -1,11 +1,13 @@
-// One client connection: reads requests, serves them, writes the answers in the order of the requests.
+// One client connection. It reads requests, dispatches them, and writes the responses in request order.
 //
-// The next request starts when the one before has been answered or has said that the next may start
-// (RequestContext::AllowNext): so two produce requests reach a partition in the order sent, while a long poll
-// or an acks=all wait holds up nobody. Belongs to one executor; everything here runs on its thread. Others
-// get their turn there, however much a client sends without a break.
+// A request starts when the previous one has completed or has called RequestContext::AllowNext(). Two Produce
+// requests therefore reach a partition in the order in which they were sent, but a long poll or an acks=all
+// wait does not delay later requests. The connection yields periodically, so a client that sends continuously
+// cannot starve the other connections of the event loop.
 //
 // Everything that the connection holds in memory is charged to its MemoryAccount.
+//
+// This class is not thread-safe. It must be owned by a shared_ptr and used on the executor of its stream.
 #pragma once
 
 #include <atomic>
@@ -33,20 +35,29 @@ struct Services;
 class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
  public:
   struct Options {
+    // The value of socket.request.max.bytes.
     size_t max_frame_bytes;
     std::string listener_name;
-    const ListenerMetrics* metrics;         // outlives the connection
-    std::atomic<int64_t>* answers_waiting;  // likewise; written on this executor only
+    // The listener's metrics, which must outlive the connection.
+    const ListenerMetrics* metrics;
+    // The listener's count of responses that have not been sent yet. It must outlive the connection, and only
+    // this executor may write to it.
+    std::atomic<int64_t>* answers_waiting;
+    // The budget to which the connection's memory is charged initially.
     std::shared_ptr<MemoryBudget> budget;
-    std::shared_ptr<MemoryBudget> node_budget;  // This budget is used once the peer is known to be a node.
-    absl::Duration max_idle_time;               // This is connections.max.idle.ms. Negative means no limit.
+    // The budget that is used once the peer is known to be a broker or a controller.
+    std::shared_ptr<MemoryBudget> node_budget;
+    // The value of connections.max.idle.ms. A negative value means no limit.
+    absl::Duration max_idle_time;
   };
 
-  // `received` holds bytes that the caller has already read from `stream`.
+  // `received` holds bytes that the caller has already read from `stream`. `dispatcher` and `services` must
+  // outlive this object.
   ClientConnection(std::unique_ptr<env::Connection> stream, std::string received,
                    const Dispatcher& dispatcher, Services& services, const Options& options);
 
-  // Serves until the client is gone or Close() is called; `on_end` runs then.
+  // Starts serving requests in the background. Calls `on_end` after the client has disconnected or Close()
+  // has been called.
   void Start(std::function<void()> on_end);
   // Closes the socket, ends all long polls and discards unsent responses. The function may be called more
   // than once, and the first reason is counted.
@@ -62,15 +73,15 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   bool is_node() const { return is_node_; }
 
  private:
-  // One request with its answer, in the order of arrival.
+  // One request and its response. `exchanges_` holds them in order of arrival.
   struct Exchange {
     Exchange(Frame&& f, Services& services, ConnectionInfo& info, env::MonotonicTime now)
         : frame(std::move(f)), context(services, info, frame, now) {}
     Frame frame;
     RequestContext context;
     std::optional<kafka::EncodedMessage> answer;
-    size_t answer_bytes = 0;    // This much memory is charged for the answer.
-    size_t overhead_bytes = 0;  // This much memory is charged for the exchange itself.
+    size_t answer_bytes = 0;    // The memory that is charged for the response.
+    size_t overhead_bytes = 0;  // The memory that is charged for this struct and its coroutines.
     bool done = false;
     env::MonotonicTime done_at;
   };
@@ -79,7 +90,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   env::Task<void> Answer(std::shared_ptr<ClientConnection> self, Exchange* exchange);
   env::Task<void> WriteAnswers(std::shared_ptr<ClientConnection> self);
   using Answers = absl::InlinedVector<kafka::EncodedMessage, 2>;
-  env::Task<Status> WriteBatch(const Answers& answers);  // which outlive it
+  // Writes the responses to the socket. `answers` must outlive the task.
+  env::Task<Status> WriteBatch(const Answers& answers);
   void CloseAfterReadError(const Status& error);
   void CloseForMemory();
   // Frees memory at the request of the budget. See MemoryBudget::Member::reclaim.
@@ -89,7 +101,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   // Frees the finished exchanges of a closed connection, wherever they are in the queue.
   void DiscardFinishedExchanges();
   void UpdateHandlerWait();
-  // May the next request start now?
+  // Returns whether the read loop may continue, either to start the next request or to exit after a close.
   bool MayGoOn() const;
   void WakeReader();
   void AddWaitingAnswers(int64_t n) {
@@ -97,7 +109,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
     answers_waiting_.store(now, std::memory_order_relaxed);
   }
 
-  // co_await GoOn{this}: waits until MayGoOn().
+  // An awaitable that suspends the read loop until MayGoOn() returns true.
   struct GoOn {
     ClientConnection* connection;
     bool await_ready() const { return connection->MayGoOn(); }
@@ -116,7 +128,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   ConnectionInfo info_;
   std::function<void()> on_end_;
   std::deque<std::unique_ptr<Exchange>> exchanges_;
-  std::coroutine_handle<> reader_;  // of Serve, while it waits in GoOn
+  std::coroutine_handle<> reader_;  // The Serve() coroutine while it is suspended in GoOn.
   bool writing_ = false;
   bool has_sent_request_ = false;
   bool is_node_ = false;

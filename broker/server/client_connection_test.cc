@@ -26,14 +26,21 @@ namespace {
 
 constexpr absl::Duration kPatience = absl::Seconds(20);
 
-// The API of these tests is Heartbeat with a body of text: "echo X" is answered with X; "wait X" when the
-// test calls Gates::Open(X) or another request says "open X", holding up what follows; "poll X" likewise but
-// lets the next go on; "late X" waits for X, lets the next go on and then waits for "end"; "soon X" opens X
-// when others on this executor get their turn; "work" keeps it busy for a while; "is X" is answered with
-// whether X is open; "records" with pieces of a file; "quiet" isn't answered; "bye" closes the connection.
+// These tests send Heartbeat requests whose body is one of the following text commands:
+//  - "echo X" responds with X.
+//  - "open X" opens gate X, like Gates::Open(X).
+//  - "wait X" responds when gate X opens, and blocks later requests until then.
+//  - "poll X" responds when gate X opens, but does not block later requests.
+//  - "late X" waits for gate X, allows the next request to start, and then waits for the gate "end".
+//  - "soon X" opens gate X as soon as the connection yields to the event loop.
+//  - "work" keeps the event loop busy for a short time.
+//  - "is X" responds with the state of gate X.
+//  - "records" responds with ranges of a file.
+//  - "quiet" gets no response.
+//  - "bye" closes the connection.
 class Gates {
  public:
-  // For one waiter: settled when the gate opens, or at once if it is open.
+  // Returns a signal for one waiter. It is set when the gate opens, or immediately if the gate is open.
   std::shared_ptr<env::OneShot<bool>> Waiter(const std::string& name) {
     auto waiter = std::make_shared<env::OneShot<bool>>();
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -60,7 +67,7 @@ class Gates {
  private:
   struct Gate {
     bool open = false;
-    std::vector<std::shared_ptr<env::OneShot<bool>>> waiters;  // all that ever waited
+    std::vector<std::shared_ptr<env::OneShot<bool>>> waiters;  // Waiters are never removed.
   };
   std::mutex mutex_;
   std::map<std::string, Gate> gates_;
@@ -75,7 +82,7 @@ kafka::EncodedMessage Answer(int32_t correlation_id, std::string_view text) {
   return writer.Finish();
 }
 
-// Of which the second half isn't in memory.
+// A file whose second half is not in the page cache.
 class HalfCachedFile : public env::File {
  public:
   static constexpr size_t kBytes = 100'000;
@@ -100,7 +107,8 @@ class HalfCachedFile : public env::File {
   std::string content_;
 };
 
-// Few and many records; half of them cold, and all; and more than are copied into one write.
+// Builds a response with small and large file ranges, partly and wholly uncached ones, and more bytes in
+// total than are copied into one write.
 kafka::EncodedMessage AnswerWithRecords(int32_t correlation_id) {
   constexpr std::array<std::pair<uint64_t, uint64_t>, 7> kSlices{
       {{0, 100}, {100, 40'000}, {45'000, 10'000}, {60'000, 10'000}, {0, 32'768}, {7, 31'000}, {9, 31'000}}};
@@ -166,7 +174,7 @@ class ClientConnectionTest : public testing::Test {
     options.max_frame_bytes = 1 << 20;
     server_ = std::make_unique<KafkaServer>(posix_.env(), std::move(options));
     EXPECT_TRUE(server_->Start().ok());
-    // No handler of these tests looks at the services.
+    // The handler in these tests does not use the services.
     server_->Serve(*reinterpret_cast<Services*>(&no_services_), dispatcher_);
     address_ = server_->local_listeners()[0].endpoint;
   }
@@ -216,19 +224,19 @@ class ClientConnectionTest : public testing::Test {
   std::vector<std::unique_ptr<std::promise<std::string>>> talks_;
 };
 
-TEST_F(ClientConnectionTest, RecordsArriveWhicheverWayTheyGo) {
+TEST_F(ClientConnectionTest, SendsCopiedAndUncopiedFileRangesCorrectly) {
   const std::string expected =
       *kafka::Flatten(AnswerWithRecords(1)) + *kafka::Flatten(AnswerWithRecords(2)) + Answers({{3, "c"}});
   const std::string requests = Request(1, "records") + Request(2, "records") + Request(3, "echo c");
   EXPECT_TRUE(Send(requests, expected.size()).get() == expected);
 }
 
-TEST_F(ClientConnectionTest, AnswersOne) {
+TEST_F(ClientConnectionTest, RespondsToSingleRequest) {
   const std::string expected = Answers({{7, "hello"}});
   EXPECT_EQ(Send(Request(7, "echo hello"), expected.size()).get(), expected);
 }
 
-TEST_F(ClientConnectionTest, AnswersLeaveInOrderThoughALaterOneIsReadyFirst) {
+TEST_F(ClientConnectionTest, SendsResponsesInRequestOrder) {
   const std::string expected = Answers({{1, "a"}, {2, "b"}, {3, "c"}});
   auto received = Send(Request(1, "poll a") + Request(2, "poll b") + Request(3, "echo c"), expected.size());
   gates_.Open("b");
@@ -236,10 +244,10 @@ TEST_F(ClientConnectionTest, AnswersLeaveInOrderThoughALaterOneIsReadyFirst) {
   EXPECT_EQ(received.get(), expected);
 }
 
-TEST_F(ClientConnectionTest, WhatDoesNotAllowTheNextHoldsItUp) {
+TEST_F(ClientConnectionTest, NextRequestWaitsWithoutAllowNext) {
   const std::string expected = Answers({{1, "x"}, {2, "y"}});
   auto received = Send(Request(1, "wait x") + Request(2, "open y"), expected.size());
-  // Round trips on both threads: the two requests have long been read.
+  // After these round trips on both threads, the server has certainly received the two requests.
   const std::string other = Answers({{9, "z"}});
   for (int i = 0; i < 20; ++i) EXPECT_EQ(Send(Request(9, "echo z"), other.size()).get(), other);
   EXPECT_FALSE(gates_.IsOpen("y"));
@@ -248,23 +256,23 @@ TEST_F(ClientConnectionTest, WhatDoesNotAllowTheNextHoldsItUp) {
   EXPECT_TRUE(gates_.IsOpen("y"));
 }
 
-TEST_F(ClientConnectionTest, WhatAllowsTheNextAfterAWaitWakesTheReader) {
+TEST_F(ClientConnectionTest, AllowNextAfterSuspensionResumesReading) {
   const std::string expected = Answers({{1, "x"}, {2, "end"}});
   auto received = Send(Request(1, "late x") + Request(2, "open end"), expected.size());
   while (gates_.waiters("x") == 0) std::this_thread::yield();
   const std::string other = Answers({{9, "z"}});
   for (int i = 0; i < 20; ++i) EXPECT_EQ(Send(Request(9, "echo z"), other.size()).get(), other);
   gates_.Open("x");
-  // The first is answered only once the second has been served.
+  // The first request completes only after the second one has been served.
   EXPECT_EQ(received.get(), expected);
 }
 
-TEST_F(ClientConnectionTest, UnansweredRequestsLeaveNoTrace) {
+TEST_F(ClientConnectionTest, SkipsRequestsWithoutResponse) {
   const std::string expected = Answers({{2, "b"}});
   EXPECT_EQ(Send(Request(1, "quiet") + Request(2, "echo b"), expected.size()).get(), expected);
 }
 
-TEST_F(ClientConnectionTest, ClosesAfterTheAnswersBefore) {
+TEST_F(ClientConnectionTest, SendsEarlierResponsesBeforeClosing) {
   const std::string expected = Answers({{1, "a"}});
   EXPECT_EQ(Send(Request(1, "echo a") + Request(2, "bye") + Request(3, "echo c"), 1000).get(), expected);
 }
@@ -284,7 +292,7 @@ TEST_F(ClientConnectionTest, ClosesOnAnUnknownApiAndVersion) {
   EXPECT_EQ(Send(version, 1).get(), "");
 }
 
-TEST_F(ClientConnectionTest, LargeFramesAndManyInOneWrite) {
+TEST_F(ClientConnectionTest, ServesLargeFramesAndManyFramesInOneWrite) {
   const std::string large(700'000, 'z');
   std::string requests;
   std::vector<std::pair<int32_t, std::string>> answers;
@@ -298,7 +306,7 @@ TEST_F(ClientConnectionTest, LargeFramesAndManyInOneWrite) {
   EXPECT_EQ(Send(requests, expected.size()).get(), expected);
 }
 
-// More requests at once than a connection may have under way.
+// The client sends more requests at once than a connection may have in progress.
 TEST_F(ClientConnectionTest, TheNumberOfOpenRequestsIsBounded) {
   std::string requests;
   std::vector<std::pair<int32_t, std::string>> answers;
@@ -309,7 +317,7 @@ TEST_F(ClientConnectionTest, TheNumberOfOpenRequestsIsBounded) {
   const std::string expected = Answers(answers);
   auto received = Send(requests, expected.size());
   while (gates_.waiters("all") < kMostExchangesPerConnection) std::this_thread::yield();
-  // Round trips on both threads: what could have been read besides has been.
+  // After these round trips on both threads, the server has read every request that it is willing to read.
   const std::string other = Answers({{9, "z"}});
   for (int i = 0; i < 20; ++i) EXPECT_EQ(Send(Request(9, "echo z"), other.size()).get(), other);
   EXPECT_EQ(gates_.waiters("all"), kMostExchangesPerConnection);
@@ -317,7 +325,7 @@ TEST_F(ClientConnectionTest, TheNumberOfOpenRequestsIsBounded) {
   EXPECT_EQ(received.get(), expected);
 }
 
-TEST_F(ClientConnectionTest, WhoSendsWithoutABreakLetsOthersHaveTheirTurn) {
+TEST_F(ClientConnectionTest, YieldsWhileClientSendsContinuously) {
   std::string requests = Request(0, "soon x");
   std::vector<std::pair<int32_t, std::string>> answers = {{0, "x"}};
   for (int32_t i = 1; i <= 50; ++i) {

@@ -1,4 +1,4 @@
-// What DescribeConfigs and CreateTopics answer from.
+// Provides the configuration that the DescribeConfigs and CreateTopics handlers report.
 #pragma once
 
 #include "broker/metadata/image.h"
@@ -8,7 +8,8 @@ namespace dohle::server {
 
 struct Services;
 
-// This broker's configuration in its layers, as of `image`.
+// Returns a view that combines this broker's static configuration with the dynamic per-broker and
+// cluster-wide settings in `image`. May be called on any thread.
 ConfigView BrokerView(const Services& services, const metadata::MetadataImage& image);
 
 }  // namespace dohle::server

@@ -11,7 +11,7 @@
 namespace dohle::server {
 namespace {
 
-// The numbers of both enumerations are the protocol's.
+// The cast is safe, because both enumerations use the numbers of the Kafka protocol.
 ConfigResource ToResource(metadata::ConfigResourceType type) {
   return static_cast<ConfigResource>(static_cast<int8_t>(type));
 }

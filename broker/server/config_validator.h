@@ -1,4 +1,7 @@
-// What the controller asks about configurations: which names and values a resource may have. Any thread.
+// Implements the controller's ConfigValidator with the server's tables of configuration keys. The controller
+// uses it to check the names and values of a resource's settings.
+//
+// This class is thread-safe.
 #pragma once
 
 #include <optional>
@@ -12,7 +15,7 @@ namespace dohle::server {
 
 class ServerConfigValidator : public controller::ConfigValidator {
  public:
-  // `live` outlives it.
+  // `live` must outlive this object.
   explicit ServerConfigValidator(const LiveConfig& live) : live_(live) {}
 
   std::optional<std::string> Validate(const metadata::ConfigResource& resource,

@@ -1,12 +1,13 @@
-// How many may be connected: max.connections, of the server and of each listener, and max.connections.per.ip
-// with its overrides; and how fast they may come: max.connection.creation.rate, likewise. As Kafka's
-// ConnectionQuotas has them.
+// Enforces the limits on the number of connections (max.connections, max.connections.per.ip and
+// max.connections.per.ip.overrides) and on their creation rate (max.connection.creation.rate). The rules
+// follow Apache Kafka's ConnectionQuotas.
 //
-// Who finds max.connections reached or comes too fast waits; who holds too many from one address is refused.
-// The listener that brokers use among each other is exempt from the server's limits, if there is another one:
-// when it takes the server above max.connections, somebody else leaves.
+// A new connection waits if max.connections or the creation rate is reached. It is refused if its address has
+// too many connections. The inter-broker listener is exempt from the server-wide limits, unless it is the
+// only listener. If an exempt connection takes the server above max.connections, a connection of another
+// listener is closed.
 //
-// Of one KafkaServer. Any thread.
+// Each KafkaServer has one ConnectionQuotas object. The class is thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -23,36 +24,43 @@
 
 namespace dohle::server {
 
-// As the configuration has them now.
+// The limits in the current configuration.
 struct ConnectionLimits {
-  int64_t all = INT32_MAX;           // max.connections
-  std::vector<int64_t> of_listener;  // the same of each listener; none: unlimited
-  int64_t per_address = INT32_MAX;   // max.connections.per.ip
-  // max.connections.per.ip.overrides, by env::AddressBytes.
+  int64_t all = INT32_MAX;  // The server-wide max.connections.
+  // The max.connections of each listener, by listener index. A listener without an entry is unlimited.
+  std::vector<int64_t> of_listener;
+  int64_t per_address = INT32_MAX;  // The value of max.connections.per.ip.
+  // The value of max.connections.per.ip.overrides. The keys are addresses as env::AddressBytes() returns
+  // them.
   std::map<std::string, int32_t, std::less<>> per_address_overrides;
-  int64_t creation_rate = INT32_MAX;               // max.connection.creation.rate, a second
-  std::vector<int64_t> creation_rate_of_listener;  // the same of each listener; none: unlimited
+  // The server-wide max.connection.creation.rate, in connections per second.
+  int64_t creation_rate = INT32_MAX;
+  // The max.connection.creation.rate of each listener. A listener without an entry is unlimited.
+  std::vector<int64_t> creation_rate_of_listener;
   RateWindows windows;
 };
 
 class ConnectionQuotas {
  public:
-  // Listeners are known by their numbers. `exempt`: the brokers' own; nothing if it isn't among them.
+  // `listeners` is the number of listeners, which are identified by their index. `exempt` is the index of the
+  // inter-broker listener, or nullopt if this server does not have that listener.
   ConnectionQuotas(size_t listeners, std::optional<size_t> exempt)
       : of_listener_(listeners),
         rate_of_listener_(listeners),
         exempt_(listeners > 1 ? exempt : std::nullopt) {}
 
-  // Notes that somebody has come. When it is its turn to be admitted; not later than `now` if at once.
+  // Counts a new connection against the creation rates, and returns the earliest time at which it may be
+  // admitted. A result that is not later than `now` means that the connection is not throttled.
   env::MonotonicTime TakeTurn(size_t listener, const ConnectionLimits& limits, env::MonotonicTime now);
 
   enum class Admission : uint8_t {
-    kAdmitted,          // and counted, until it leaves
-    kMustWait,          // max.connections is reached
-    kTooManyOfAddress,  // max.connections.per.ip is
+    kAdmitted,          // The connection is counted until Leave() is called.
+    kMustWait,          // The server or the listener has reached max.connections.
+    kTooManyOfAddress,  // The address has reached max.connections.per.ip.
   };
-  // `address`: numeric.
+  // Counts a connection from the numeric IP address `address` if the limits allow it.
   Admission Admit(size_t listener, std::string_view address, const ConnectionLimits& limits);
+  // Stops counting a connection that Admit() has admitted.
   void Leave(size_t listener, std::string_view address);
 
   bool IsExempt(size_t listener) const { return listener == exempt_; }
@@ -60,15 +68,17 @@ class ConnectionQuotas {
   // Returns the number of connections of the exempt listener if that is `listener`, and otherwise the number
   // of connections of all other listeners.
   int64_t InGroupOf(size_t listener) const;
-  // More are connected than max.connections allows.
+  // Returns whether the number of connections exceeds the server-wide max.connections.
   bool Exceeded(const ConnectionLimits& limits) const;
-  // Counts this connection out if so, and says whether it did: it is to be closed then.
+  // If the server-wide max.connections is exceeded, stops counting the connection and returns true. The
+  // caller must then close the connection, and must not call Leave() for it.
   bool LeaveIfExceeded(size_t listener, std::string_view address, const ConnectionLimits& limits);
 
+  // Returns the number of admitted connections on all listeners.
   int64_t all() const;
 
  private:
-  // With the lock.
+  // These two functions require the mutex.
   bool HasRoom(size_t listener, const ConnectionLimits& limits) const;
   void CountOut(size_t listener, std::string_view address);
 

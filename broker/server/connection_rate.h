@@ -1,10 +1,10 @@
-// How fast connections may come: max.connection.creation.rate, of a server or of one of its listeners
-// (KIP-612).
+// Throttles new connections to max.connection.creation.rate, for a server or for one listener (KIP-612).
 //
-// Kafka measures over windows, of which only the last isn't over yet. So what nobody used in the others may
-// be made up for at once; from then on one connection comes in each 1 / rate seconds.
+// Apache Kafka measures the rate over several windows, of which all but the last are complete. The unused
+// quota of the complete windows is therefore available as a burst. After the burst, one connection is
+// admitted every 1 / rate seconds. This class behaves in the same way.
 //
-// Pure; one thread at a time.
+// The class does no I/O. It is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -15,18 +15,20 @@
 namespace dohle::server {
 
 struct RateWindows {
-  int64_t count = 11;                        // quota.window.num
-  absl::Duration length = absl::Seconds(1);  // quota.window.size.seconds
+  int64_t count = 11;                        // The value of quota.window.num.
+  absl::Duration length = absl::Seconds(1);  // The value of quota.window.size.seconds.
 };
 
 class ConnectionRate {
  public:
-  // Notes a connection that has come. When it may be served; not later than `now` if at once. Whatever the
-  // rate, it waits for no longer than a window after the one before it.
+  // Counts a new connection, and returns the earliest time at which it may be served. A result that is not
+  // later than `now` means that the connection is not throttled. However low the rate is, consecutive
+  // connections are delayed by at most one window each.
   env::MonotonicTime Take(int64_t per_second, const RateWindows& windows, env::MonotonicTime now);
 
  private:
-  env::MonotonicTime used_until_;  // the time that all connections so far take at their rates
+  // The time until which the connections so far have used up the quota.
+  env::MonotonicTime used_until_;
 };
 
 }  // namespace dohle::server

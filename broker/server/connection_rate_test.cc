@@ -10,7 +10,7 @@ namespace {
 
 class ConnectionRateTest : public testing::Test {
  protected:
-  // How many are served while `time` passes, if there is always one that comes next.
+  // Returns how many connections are served within `time` if another connection is always waiting.
   int ServedWithin(absl::Duration time, int64_t per_second) {
     const env::MonotonicTime end = now_ + time;
     for (int served = 0;; ++served) {
@@ -27,29 +27,29 @@ class ConnectionRateTest : public testing::Test {
   RateWindows windows_;
   ConnectionRate rate_;
   env::MonotonicTime now_{1'000'000'000'000};
-  std::optional<env::MonotonicTime> turn_;  // of the one that waits
+  std::optional<env::MonotonicTime> turn_;  // The admission time of the waiting connection.
 };
 
-TEST_F(ConnectionRateTest, HoldsOnAverage) {
+TEST_F(ConnectionRateTest, EnforcesAverageRate) {
   EXPECT_EQ(ServedWithin(absl::ZeroDuration(), 20), 200) << "those of the ten windows before";
   EXPECT_EQ(ServedWithin(absl::Seconds(100), 20), 2000);
   now_ = now_ + absl::Hours(1);
   EXPECT_EQ(ServedWithin(absl::ZeroDuration(), 20), 201) << "no more is saved up; and the one that waited";
 }
 
-TEST_F(ConnectionRateTest, AnotherRateHoldsForWhoeverComesNext) {
+TEST_F(ConnectionRateTest, NewRateAppliesToNextConnection) {
   EXPECT_EQ(ServedWithin(absl::Seconds(10), 1), 20);
   EXPECT_EQ(ServedWithin(absl::Seconds(10), 1000), 9001);
   EXPECT_EQ(ServedWithin(absl::Seconds(10), 10), 100);
 }
 
-TEST_F(ConnectionRateTest, NobodyWaitsForLongerThanAWindow) {
+TEST_F(ConnectionRateTest, DelayIsAtMostOneWindow) {
   windows_ = {2, absl::Seconds(3)};
   EXPECT_EQ(ServedWithin(absl::ZeroDuration(), 0), 1);
   EXPECT_EQ(ServedWithin(absl::Seconds(30), 0), 10);
 }
 
-TEST_F(ConnectionRateTest, WithoutALimitNobodyWaits) {
+TEST_F(ConnectionRateTest, DoesNotThrottleWithoutLimit) {
   for (int i = 0; i < 100'000; ++i) ASSERT_LE(rate_.Take(INT32_MAX, windows_, now_), now_);
 }
 

@@ -1,4 +1,5 @@
-// What handlers say when the controller can't be reached: the whole request failed, for each of its items.
+// Converts a failed call to the controller into the error that a handler reports. Such a failure applies to
+// the whole request, so handlers repeat it for every item of the response.
 #pragma once
 
 #include <string>
@@ -9,7 +10,8 @@
 
 namespace dohle::server {
 
-// kUnavailable (not the active controller, or its log failed) is NOT_CONTROLLER, which clients retry.
+// Returns the Kafka error code for `status`. kUnavailable means that this node is not the active controller
+// or that its metadata log has failed. It maps to NOT_CONTROLLER, which clients retry.
 inline kafka::ErrorCode ControllerError(const Status& status) {
   if (absl::IsUnavailable(status)) return kafka::ErrorCode::kNotController;
   if (absl::IsDeadlineExceeded(status)) return kafka::ErrorCode::kRequestTimedOut;
@@ -20,6 +22,7 @@ inline kafka::ErrorCode ControllerError(const Status& status) {
   return kafka::ErrorCode::kUnknownServerError;
 }
 
+// Returns the error message for `status`.
 inline std::string ControllerMessage(const Status& status) { return std::string(Message(status)); }
 
 }  // namespace dohle::server

@@ -42,7 +42,7 @@ Status Silent() { return MakeStatus(StatusCode::kDeadlineExceeded, "the active c
 
 Status NoLeader() { return MakeStatus(StatusCode::kUnavailable, "no active controller is known"); }
 
-// The active controller is this node.
+// These overloads call the local controller. They are used while this node is the active controller.
 auto Ask(controller::Controller& c, const kafka::AllocateProducerIdsRequest& r) {
   return c.AllocateProducerIds(r);
 }
@@ -207,7 +207,8 @@ env::Task<void> ControllerChannel::Exchange(AnyRequest request, absl::Duration l
   env::TimerId silence = env::kNoTimer;
   if (longest_silence != absl::InfiniteDuration())
     silence = executor.RunAfter(longest_silence, [done] { done->Set(Silent()); });
-  // Whoever asked may be gone by then, and this channel with it.
+  // The caller may have timed out and the channel may have been destroyed when this call returns, so no
+  // member may be used afterwards.
   done->Set(co_await connection->CallRaw(std::move(request), version));
   if (silence != env::kNoTimer) executor.Cancel(silence);
 }
@@ -244,7 +245,8 @@ env::Task<StatusOr<Answer<Response>>> ControllerChannel::Call(const Request& req
     if (answer.ok() && !SaysNotController(answer->message)) co_return answer;
     if (answer.ok()) why = MakeStatus(StatusCode::kUnavailable, "NOT_CONTROLLER");
     if (stopped_) co_return MakeStatus(StatusCode::kCancelled, "this node is stopping");
-    // Active, and yet it can't: its log has failed.
+    // If the local controller is still active but cannot serve the request, its metadata log has failed and a
+    // retry would not help.
     if (!MayPass(why) || (was_local && is_local())) co_return why;
     const absl::Duration left = give_up - env_.clock.Now();
     if (left <= absl::ZeroDuration()) co_return why;

@@ -7,8 +7,9 @@
 //
 //   auto answer = co_await channel.Call<kafka::BrokerHeartbeatResponse>(request, absl::Seconds(5));
 //
-// Call: any executor, from outside of every lane. The rest lives on the first executor, where the metadata
-// log tells of leaders.
+// Call(), WaitForChange() and Wake() may be called on any executor, but Call() must not be called inside a
+// lane. The remaining state belongs to the environment's first executor, on which the metadata log reports
+// leader changes.
 #pragma once
 
 #include <atomic>
@@ -39,47 +40,60 @@ inline constexpr int kMaxWaitingClientRequests = 1000;
 
 struct ControllerChannelOptions {
   std::string client_id;
-  std::vector<std::string> listener_names;  // controller.listener.names, the preferred one first
+  std::vector<std::string> listener_names;  // The value of controller.listener.names, in order of preference.
   absl::Duration connect_timeout = absl::Seconds(2);
-  absl::Duration request_timeout = absl::Seconds(30);  // controller.socket.timeout.ms
+  absl::Duration request_timeout = absl::Seconds(30);  // The value of controller.socket.timeout.ms.
 };
 
 class ControllerChannel : public metadata::QuorumListener {
  public:
-  // Both outlive the channel. `controller`: where requests go when this node is the active controller; null
-  // if it never is.
+  // `controller` serves the requests while this node is the active controller. It is null if this node can
+  // never become active. `controller` and `env` must outlive this object.
   ControllerChannel(ControllerChannelOptions options, controller::Controller* controller, env::Env& env);
   ~ControllerChannel() override;
 
+  // Returns whether this node is the active controller.
   bool is_local() const;
 
-  // Asks the active controller, in the newest version that both ends speak, and again whatever may pass (no
-  // leader, NOT_CONTROLLER, a lost connection) until `patience` is over: so it may act twice. At least once,
-  // which takes up to `longest_silence` where the controller hangs, or controller.socket.timeout.ms.
-  // `request` outlives the call; the answer borrows from it or from what comes along with it.
-  // kUnavailable, kDeadlineExceeded: nobody answered in time; kUnimplemented: no common version; kCancelled:
-  // stopped; of an EnvelopeRequest kAborted: this node is the active controller.
-  // Returns kResourceExhausted at once for a client's request if kMaxWaitingClientRequests are waiting.
-  // For requests that controller_channel.cc names.
+  // Sends `request` to the active controller, in the newest version that both nodes support. Transient
+  // failures (no leader, NOT_CONTROLLER or a lost connection) are retried until `patience` has elapsed, so
+  // the controller may execute the request more than once.
+  //
+  // At least one attempt is made. If the controller hangs, an attempt ends after `longest_silence` or
+  // controller.socket.timeout.ms, whichever is shorter. The call can therefore take longer than `patience`.
+  //
+  // `request` must outlive the task. The response borrows from `request` or from the buffer that the result
+  // owns. The errors are:
+  //  - kUnavailable or kDeadlineExceeded if no active controller responded in time,
+  //  - kUnimplemented if the nodes have no version of the API in common,
+  //  - kCancelled if the channel has been stopped,
+  //  - kAborted if the request is an EnvelopeRequest and this node is the active controller,
+  //  - kResourceExhausted, without waiting, if the request is on behalf of a client and
+  //    kMaxWaitingClientRequests such requests are already waiting.
+  //
+  // The template is only instantiated for the request types that controller_channel.cc lists.
   template <typename Response, typename Request>
   env::Task<StatusOr<kafka::client::Answer<Response>>> Call(
       const Request& request, absl::Duration patience,
       absl::Duration longest_silence = absl::InfiniteDuration());
 
-  // Until another leader is known, or for `most`. False: stopped.
+  // Waits until the quorum's leader changes, Wake() or Stop() is called, or `most` has elapsed. Returns false
+  // if the channel has been stopped.
   env::Task<bool> WaitForChange(absl::Duration most);
-  // Ends the waits of WaitForChange. Any thread.
+  // Wakes all callers that are blocked in WaitForChange(). May be called on any thread.
   void Wake();
 
   env::Task<void> OnLeaderChange(metadata::QuorumLeader leader) override;
-  // Every call under way ends soon, with kCancelled. On the first executor.
+  // Closes the connections, so that calls in progress fail soon with kCancelled. Must be called on the first
+  // executor.
   void Stop();
 
  private:
-  // One attempt to reach one leader, with what came of it.
+  // One connection attempt to one leader, and its result.
   struct Link {
     std::shared_ptr<kafka::client::BrokerConnection> connection;
-    std::map<int16_t, kafka::VersionRange> versions;  // that the other end serves, by API key
+    std::map<int16_t, kafka::VersionRange> versions;  // The versions that the leader supports, by API key.
+    // True once the attempt has ended and `status` is valid.
     bool settled = false;
     Status status;
     std::vector<std::shared_ptr<env::OneShot<bool>>> waiting;
@@ -91,7 +105,7 @@ class ControllerChannel : public metadata::QuorumListener {
   env::Task<void> Open(LinkPtr link, env::Endpoint endpoint);
   static void Settle(Link& link, Status status);
   void DropLinks();
-  // Where the leader is reached; nothing if that isn't known.
+  // Returns the leader's endpoint, or nullopt if the leader is unknown or is this node.
   std::optional<env::Endpoint> LeaderEndpoint() const;
   // Sends the request once to the active controller on another node. May be called on any executor.
   env::Task<StatusOr<kafka::client::RawResponse>> CallRemotely(kafka::client::AnyRequest request,
@@ -109,7 +123,7 @@ class ControllerChannel : public metadata::QuorumListener {
   // Each waiting client request shares this counter, because it may be destroyed after the channel.
   const std::shared_ptr<std::atomic<int>> waiting_client_requests_ = std::make_shared<std::atomic<int>>(0);
   std::atomic<bool> stopped_{false};
-  // Stopped and replaced with every change.
+  // The signal on which WaitForChange() sleeps. Wake() fires it and installs a new one.
   std::atomic<std::shared_ptr<env::StopSignal>> change_{std::make_shared<env::StopSignal>()};
 };
 

@@ -34,9 +34,9 @@ using replica::IsrProposal;
 using replica::IsrVerdict;
 
 constexpr uint16_t kPort = 9093;
-constexpr int16_t kNobodySays = 999;  // what a controller that never answers would say
+constexpr int16_t kNobodySays = 999;  // A pseudo error code that makes a fake controller never respond.
 
-// A node that is a broker only, and two controllers of another make.
+// Simulates a broker-only node and two fake controllers.
 class ControllerChannelTest : public testing::Test {
  protected:
   ControllerChannelTest() : world_(7), node_(world_.AddNode("broker")) {
@@ -78,7 +78,8 @@ class ControllerChannelTest : public testing::Test {
     env::Spawn(executor(), TellOf(channel_.get(), std::move(leader)));
   }
 
-  using Result = std::optional<StatusOr<bool>>;  // whether the answer says fenced: whose it is
+  // Holds is_fenced from the response. Only controller 0 sets it, so it identifies the responding controller.
+  using Result = std::optional<StatusOr<bool>>;
   static env::Task<void> Beat(ControllerChannel* channel, absl::Duration patience,
                               absl::Duration longest_silence, Result* result) {
     BrokerHeartbeatRequest request;
@@ -98,7 +99,7 @@ class ControllerChannelTest : public testing::Test {
   env::SimNode& node_;
   std::vector<env::SimNode*> hosts_;
   std::vector<std::unique_ptr<kafka::client::TestBroker>> controllers_;
-  std::map<int, int16_t> says_;  // the error that each controller answers with
+  std::map<int, int16_t> says_;  // The error code with which each controller responds.
   std::map<int, int> asked_;
   int epoch_ = 0;
   std::unique_ptr<ControllerChannel> channel_;
@@ -113,7 +114,7 @@ TEST_F(ControllerChannelTest, WaitsForALeader) {
   ASSERT_TRUE(world_.RunUntil([&] { return result.has_value(); }, absl::Seconds(1)));
   ASSERT_TRUE(result->ok()) << result->status();
   EXPECT_TRUE(**result);
-  // The connection stays.
+  // The second call reuses the connection.
   result.reset();
   Start(&result);
   ASSERT_TRUE(world_.RunUntil([&] { return result.has_value(); }, absl::Seconds(1)));
@@ -121,15 +122,15 @@ TEST_F(ControllerChannelTest, WaitsForALeader) {
   EXPECT_EQ(asked_[0], 2);
 }
 
-TEST_F(ControllerChannelTest, GivesUpAfterItsPatience) {
+TEST_F(ControllerChannelTest, FailsAfterRetryTimeout) {
   Result result;
   Start(&result, absl::Seconds(2));
   ASSERT_TRUE(world_.RunUntil([&] { return result.has_value(); }, absl::Seconds(4)));
   EXPECT_TRUE(absl::IsUnavailable(result->status())) << result->status();
 }
 
-// A process that hangs keeps its connections.
-TEST_F(ControllerChannelTest, DoesNotWaitForASilentControllerForLong) {
+// A process that hangs keeps its connections open.
+TEST_F(ControllerChannelTest, TimesOutWhenControllerDoesNotRespond) {
   Elect(0);
   Result result;
   Start(&result);
@@ -147,7 +148,7 @@ TEST_F(ControllerChannelTest, DoesNotWaitForASilentControllerForLong) {
   EXPECT_EQ(controllers_[0]->connections, 1);
 }
 
-TEST_F(ControllerChannelTest, AsksAgainWhoIsNotActiveYet) {
+TEST_F(ControllerChannelTest, RetriesOnNotController) {
   says_[0] = static_cast<int16_t>(ErrorCode::kNotController);
   Elect(0);
   Result result;
@@ -160,8 +161,8 @@ TEST_F(ControllerChannelTest, AsksAgainWhoIsNotActiveYet) {
   EXPECT_TRUE(result->ok()) << result->status();
 }
 
-// What is under way to a controller that doesn't answer any more goes to the new one at once.
-TEST_F(ControllerChannelTest, ANewLeaderIsTakenUpAtOnce) {
+// A request that is in flight to an unresponsive controller is sent to the new leader immediately.
+TEST_F(ControllerChannelTest, SwitchesToNewLeaderImmediately) {
   says_[0] = kNobodySays;
   Elect(0);
   Result result;
@@ -187,7 +188,7 @@ TEST_F(ControllerChannelTest, SurvivesALostConnection) {
   EXPECT_EQ(controllers_[0]->connections, 2);
 }
 
-TEST_F(ControllerChannelTest, StopEndsWhatWaits) {
+TEST_F(ControllerChannelTest, StopCancelsWaitingCalls) {
   Result result;
   Start(&result);
   world_.RunFor(absl::Seconds(1));
@@ -277,10 +278,10 @@ class AlterPartitionSenderTest : public ControllerChannelTest {
 
   OwnBrokerEpoch epoch_of_broker_;
   AlterPartitionSender sender_;
-  std::vector<size_t> sizes_;  // of the requests, in partitions
+  std::vector<size_t> sizes_;  // The number of partitions in each request.
 };
 
-TEST_F(AlterPartitionSenderTest, WhatWaitsGoesTogether) {
+TEST_F(AlterPartitionSenderTest, BatchesQueuedProposals) {
   controllers_[0]->delay = absl::Milliseconds(100);
   std::vector<Verdict> verdicts(4);
   for (int i = 0; i < 4; ++i) {
@@ -309,7 +310,7 @@ TEST_F(AlterPartitionSenderTest, WaitsForANewRegistration) {
   EXPECT_TRUE(verdict->ok()) << verdict->status();
 }
 
-TEST_F(AlterPartitionSenderTest, OneProposalOfAPartitionAtATime) {
+TEST_F(AlterPartitionSenderTest, SendsOneProposalPerPartitionInEachRequest) {
   controllers_[0]->delay = absl::Milliseconds(100);
   std::vector<Verdict> verdicts(3);
   for (Verdict& verdict : verdicts) Propose(1, &verdict);
@@ -317,7 +318,7 @@ TEST_F(AlterPartitionSenderTest, OneProposalOfAPartitionAtATime) {
   EXPECT_EQ(sizes_, (std::vector<size_t>{1, 1, 1}));
 }
 
-TEST_F(AlterPartitionSenderTest, StopEndsWhatWaits) {
+TEST_F(AlterPartitionSenderTest, ProposalsAreCancelledAfterStop) {
   Verdict verdict;
   executor().Post([this] { sender_.Stop(); });
   world_.RunFor(absl::Milliseconds(1));

@@ -26,7 +26,7 @@ env::Task<void> ControllerDuties::OnLeaderChange(metadata::QuorumLeader leader) 
     controller_.Resign();
     if (leader.id == kNoNode) co_return;
     former_leader_ = leader.id;
-    // Its registration may be missing there.
+    // The new leader may not have this controller's registration yet.
     env::Spawn(*env_.executors.front(), RegisterElsewhere());
     co_return;
   }
@@ -44,7 +44,7 @@ env::Task<void> ControllerDuties::WorkUntil(std::shared_ptr<env::StopSignal> res
   bool over = false;
   while (!over) {
     const StatusOr<absl::Duration> wait = co_await controller_.DoDueWork();
-    // A write that failed was overtaken by a resignation, or its log has failed: said elsewhere.
+    // An error means that the controller has resigned or that its log has failed. Both are logged elsewhere.
     over = co_await resigned->SleepFor(wait.ok() ? std::min(*wait, kLongestWait) : kLongestWait);
   }
 }
@@ -71,7 +71,7 @@ env::Task<void> ControllerDuties::RegisterElsewhere() {
       log::Warning("server", "this controller isn't registered: {}",
                    kafka::Name(static_cast<kafka::ErrorCode>(error)));
     }
-    // Till what was registered is here.
+    // The loop ends when the registration has been replicated to this node's metadata.
     if (absl::IsCancelled(answer.status())) break;
     stopped = co_await stopped_.SleepFor(kRetryInterval);
   }

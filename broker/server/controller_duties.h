@@ -1,8 +1,12 @@
-// What a controller does besides answering: it takes and gives up its office as the metadata quorum elects,
-// does what falls due by time while it is active, and has itself registered by whoever is active while it
-// isn't (KIP-919). It counts elections, active or not, as every controller of Kafka's does.
+// Runs the background work of a controller node:
+//  - It activates the controller when this node becomes the leader of the metadata quorum, and resigns when
+//    the node loses the leadership.
+//  - While the controller is active, it runs the controller's periodic tasks.
+//  - While the controller is a standby, it registers the controller with the active one (KIP-919).
+//  - It updates the metrics of partition leader elections. As in Apache Kafka, standby controllers do so too.
 //
-// On the metadata log's executor, the first one.
+// This class is not thread-safe. It must be used on the environment's first executor, which also runs the
+// metadata log.
 #pragma once
 
 #include <memory>
@@ -26,8 +30,8 @@ struct ServerMetrics;
 
 class ControllerDuties : public metadata::QuorumListener, public metadata::MetadataPublisher {
  public:
-  // All outlive it. To be told of leaders before `channel` is: who waits there for a controller then finds
-  // it.
+  // All arguments must outlive this object. The object must be notified of leader changes before `channel`,
+  // so that the local controller is already active when the channel wakes its waiting callers.
   ControllerDuties(controller::Controller& controller, FailureDetector& failures, ControllerChannel& channel,
                    const metadata::MetadataCache& metadata, const ServerMetrics& metrics, env::Env& env)
       : controller_(controller),
@@ -40,16 +44,19 @@ class ControllerDuties : public metadata::QuorumListener, public metadata::Metad
   env::Task<void> OnLeaderChange(metadata::QuorumLeader leader) override;
   std::string_view name() const override { return "controller duties"; }
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
-  // Gives up the office; nothing is done by time any more.
+  // Resigns as active controller and stops the periodic tasks.
   void Stop();
 
-  // What the last attempt to become active came to.
+  // Returns the result of the most recent attempt to activate the controller.
   const Status& activated() const { return activated_; }
 
  private:
   static constexpr absl::Duration kLongestWait = absl::Seconds(1);
 
+  // Runs the controller's periodic tasks until `resigned` fires.
   env::Task<void> WorkUntil(std::shared_ptr<env::StopSignal> resigned);
+  // Registers this standby controller with the active one, and retries until the metadata shows the
+  // registration.
   env::Task<void> RegisterElsewhere();
 
   controller::Controller& controller_;
@@ -59,7 +66,7 @@ class ControllerDuties : public metadata::QuorumListener, public metadata::Metad
   const ServerMetrics& metrics_;
   env::Env& env_;
   Status activated_;
-  NodeId former_leader_ = kNoNode;  // of the quorum, before this one
+  NodeId former_leader_ = kNoNode;  // The most recent leader of the quorum other than this node.
   std::shared_ptr<env::StopSignal> resigned_ = std::make_shared<env::StopSignal>();
   bool registering_ = false;
   env::StopSignal stopped_;

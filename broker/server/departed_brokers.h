@@ -1,13 +1,14 @@
 // DepartedBrokers tracks brokers that recently failed while they led partitions. Metadata responses list them
 // for a few more seconds. A broker that shut down cleanly disappears at once, as it does in Apache Kafka.
 //
-// A partition gets its new leader milliseconds after a broker's death here, and 9 s after with Apache Kafka.
-// If the broker leaves the answer that names the new leader, librdkafka (seen with 2.16) forgets the old
-// leader in the middle of the move to the new one, and waits a second until it asks again
-// (rd_kafka_toppar_leader_update runs into the end of the broker's thread). So a client sees brokers go no
-// sooner than Apache Kafka would tell it: broker.session.timeout.ms after their death.
+// Dohle elects a new partition leader within milliseconds of a broker's death, whereas Apache Kafka takes
+// about 9 seconds. If the response that names the new leader also drops the old broker, librdkafka (observed
+// with 2.16) destroys that broker while it is moving the partition, and then waits a second before it
+// requests metadata again. The cause is a race between rd_kafka_toppar_leader_update and the exit of the
+// broker's thread. Dohle therefore keeps listing a failed broker for as long as Apache Kafka would, which is
+// broker.session.timeout.ms.
 //
-// A metadata publisher; reading is for any thread.
+// The class is a metadata publisher. JustLeft() may be called on any thread.
 #pragma once
 
 #include <map>
@@ -22,11 +23,12 @@ namespace dohle::server {
 
 class DepartedBrokers : public metadata::MetadataPublisher {
  public:
-  // `clock` outlives it. `linger`: for how long a fenced broker counts.
+  // `linger` is how long a failed broker is still listed after it was fenced. `clock` must outlive this
+  // object.
   DepartedBrokers(const env::Clock& clock, absl::Duration linger) : clock_(clock), linger_(linger) {}
 
-  // Whether `broker`, which is registered and fenced, was seen to be fenced less than `linger` ago. Of what
-  // was fenced before this node started it knows nothing.
+  // Returns whether `broker` failed as a leader and was fenced less than `linger` ago. Returns false if the
+  // broker has since been unfenced or unregistered, or if it was fenced before this node started.
   bool JustLeft(NodeId broker) const;
 
   std::string_view name() const override { return "departed brokers"; }
@@ -34,7 +36,7 @@ class DepartedBrokers : public metadata::MetadataPublisher {
     Note(update);
     co_return;
   }
-  // What Publish does. One call at a time.
+  // Does the work of Publish() synchronously. Calls must not overlap.
   void Note(const metadata::MetadataUpdate& update);
 
  private:

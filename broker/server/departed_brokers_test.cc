@@ -50,7 +50,7 @@ class DepartedBrokersTest : public testing::Test {
   DepartedBrokers departed_{clock_, absl::Seconds(9)};
 };
 
-TEST_F(DepartedBrokersTest, ABrokerCountsForAWhileAfterItIsFenced) {
+TEST_F(DepartedBrokersTest, ListsFencedBrokerUntilLingerExpires) {
   Publish(With(false));
   EXPECT_FALSE(departed_.JustLeft(kBroker));
   Publish(With(true));
@@ -62,33 +62,33 @@ TEST_F(DepartedBrokersTest, ABrokerCountsForAWhileAfterItIsFenced) {
   EXPECT_FALSE(departed_.JustLeft(kBroker));
 }
 
-TEST_F(DepartedBrokersTest, OneThatIsForgottenIsGoneAtOnce) {
+TEST_F(DepartedBrokersTest, DropsUnregisteredBrokerImmediately) {
   Publish(With(false));
   Publish(With(true));
   Publish(std::make_shared<metadata::MetadataImage>());
   EXPECT_FALSE(departed_.JustLeft(kBroker));
 }
 
-TEST_F(DepartedBrokersTest, AControlledShutdownEndsAtOnce) {
+TEST_F(DepartedBrokersTest, DoesNotListBrokerAfterControlledShutdown) {
   Publish(With(false));
   Publish(With(true, kNoNode, /*in_controlled_shutdown=*/true));
   EXPECT_FALSE(departed_.JustLeft(kBroker));
 }
 
-TEST_F(DepartedBrokersTest, ABrokerThatLedNothingIsGoneAtOnce) {
+TEST_F(DepartedBrokersTest, DoesNotListBrokerThatLedNoPartition) {
   Publish(With(false, NodeId(1)));
   Publish(With(true, NodeId(1)));
   EXPECT_FALSE(departed_.JustLeft(kBroker));
 }
 
-TEST_F(DepartedBrokersTest, ComingBackEndsIt) {
+TEST_F(DepartedBrokersTest, DropsBrokerWhenItIsUnfenced) {
   Publish(With(false));
   Publish(With(true));
   Publish(With(false));
   EXPECT_FALSE(departed_.JustLeft(kBroker));
 }
 
-TEST_F(DepartedBrokersTest, WhoWasFencedBeforeTheStartDoesNotCount) {
+TEST_F(DepartedBrokersTest, DoesNotListBrokerFencedBeforeStartup) {
   Publish(With(true));
   EXPECT_FALSE(departed_.JustLeft(kBroker));
 }

@@ -14,7 +14,8 @@ namespace {
 
 constexpr size_t kApiKeyAndVersionBytes = 4;
 
-// KIP-511: a version of ApiVersions that we don't know is answered in version 0 with the range that we do.
+// Builds the response to an unsupported version of ApiVersions. KIP-511 requires a version 0 response that
+// lists the supported range.
 std::optional<kafka::EncodedMessage> UnsupportedApiVersions(RequestContext& context, const ServedApi& api) {
   kafka::ApiVersionsResponse response;
   response.error_code = static_cast<int16_t>(kafka::ErrorCode::kUnsupportedVersion);
@@ -81,7 +82,7 @@ env::Task<std::optional<kafka::EncodedMessage>> Dispatcher::Dispatch(RequestCont
   context.api_version = version;
   if (!api.versions.contains(version)) {
     if (api.key == kafka::ApiKey::kApiVersions) {
-      // Version 0 of the header is the beginning of every later one.
+      // Every header version starts with the fields of version 0, so the correlation id can still be read.
       context.correlation_id = peek.Int32();
       co_return UnsupportedApiVersions(context, api);
     }

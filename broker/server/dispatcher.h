@@ -1,8 +1,9 @@
-// From the bytes of a request to the bytes of its answer: header, version, decoding, the API's handler,
-// encoding.
+// Turns the bytes of a request into the bytes of its response. The dispatcher decodes the request header,
+// checks the API key and the version, and calls the function that serves the API.
 //
-// Which APIs exist, in which versions and on which listeners is said in one place, handlers/all.h. One
-// dispatcher serves listeners of one role. Immutable after construction; any thread.
+// ServedApis() in handlers/all.h defines which APIs are served, in which versions and on which listeners. One
+// dispatcher serves the listeners of one role. It is immutable after construction, and may be used on any
+// thread.
 #pragma once
 
 #include <array>
@@ -20,37 +21,40 @@
 
 namespace dohle::server {
 
-// Serves one API: decodes `body`, runs the handler, encodes size, response header and response. Nothing: no
-// answer.
+// Serves one API. The function decodes `body`, runs the handler, and returns the encoded response with its
+// size prefix and header. It returns nullopt if no response is to be sent.
 using ServeFunction = env::Task<std::optional<kafka::EncodedMessage>> (*)(RequestContext& context,
                                                                           std::string_view body);
 
-// Who connects to a listener: clients and other brokers, or members of the quorum and brokers that ask the
-// active controller.
+// The role of a listener. Broker listeners serve clients and replica fetchers. Controller listeners serve the
+// metadata quorum and the requests that brokers send to the active controller.
 enum class ListenerRole { kBroker, kController };
 
 struct ServedApi {
   kafka::ApiKey key;
-  kafka::VersionRange versions;            // served
-  kafka::VersionRange announced_versions;  // told to clients; wider only where Kafka says so
+  kafka::VersionRange versions;  // The versions that are served.
+  // The versions that ApiVersions reports. They differ from `versions` only where Apache Kafka's do.
+  kafka::VersionRange announced_versions;
   ServeFunction serve;
-  bool forwardable = false;  // brokers hand it on to the active controller, in an Envelope (KIP-590)
+  // True if a controller accepts this API inside an Envelope request from a broker (KIP-590).
+  bool forwardable = false;
 };
 
 class Dispatcher {
  public:
-  // `apis`: ServedApis(role) of handlers/all.h, but for tests. One entry a key.
-  // `metrics` may be null, and outlives the dispatcher.
+  // `apis` is the result of ServedApis(role), except in tests. It must have at most one entry for each key.
+  // `metrics` may be null. Otherwise it must outlive this object.
   explicit Dispatcher(std::vector<ServedApi> apis, RequestMetricsTable* metrics = nullptr,
                       ListenerRole role = ListenerRole::kBroker);
 
   ListenerRole role() const { return role_; }
   std::span<const ServedApi> apis() const { return apis_; }
-  // Null if it isn't served.
+  // Returns the API with the given key, or null if it is not served.
   const ServedApi* Find(int16_t key) const;
 
-  // `context` and the frame that `frame` shows live until the task has ended. On bytes that aren't a request
-  // that we serve the connection is told to close, as Kafka does.
+  // Serves the request in `frame`, which excludes the size prefix. Returns the encoded response, or nullopt
+  // if there is none. If the request is malformed or unsupported, the function marks the connection for
+  // closing in `context`, as Apache Kafka does. `context` and the bytes of `frame` must outlive the task.
   env::Task<std::optional<kafka::EncodedMessage>> Dispatch(RequestContext& context,
                                                            std::string_view frame) const;
 

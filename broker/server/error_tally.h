@@ -1,11 +1,12 @@
-// The error codes that an answer carries, wherever they stand in it.
+// Counts the error codes in a response, including those in nested structures.
 #pragma once
 
 #include "broker/server/metrics/request_metrics_table.h"
 
 namespace dohle::server {
 
-// Adds up the error codes of an answer, wherever they stand in it, as Kafka's errorCounts() do.
+// Adds all error codes in `message` to `errors`, like errorCounts() in Apache Kafka's response classes. Only
+// the nested arrays that are listed below are visited.
 template <typename Message>
 void TallyErrors(const Message& message, ErrorTally& errors) {
   const auto each = [&errors](const auto& parts) {

@@ -10,11 +10,12 @@ namespace dohle::server {
 namespace {
 
 constexpr absl::Duration kConnectTimeout = absl::Seconds(1);
-// While a process dies, its port may still accept for a moment what then breaks.
+// A dying process may still accept a connection and then drop it. A connection must stay open for this long
+// to prove that the broker is alive.
 constexpr absl::Duration kProofOfLife = absl::Milliseconds(200);
 constexpr int kMostLooks = 5;
 
-// Whether the peer keeps the connection for a while.
+// Returns whether the peer keeps the connection open for kProofOfLife.
 env::Task<bool> StaysOpen(env::Connection& connection) {
   env::Connection* raw = &connection;
   bool over = false;

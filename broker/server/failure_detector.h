@@ -1,10 +1,12 @@
-// Finds brokers whose process has died, long before their session ends: the active controller keeps in mind
-// which connection brings a broker's heartbeats. When that connection closes it looks whether anybody listens
-// where the broker is registered; if the host says that nobody does, the broker is fenced. Everything else
-// (no answer, an unknown name, a cable) is left to the session's end. A controller that has just become
-// active has no connections to go by: it looks once at every broker that isn't fenced.
+// Detects brokers whose process has died, long before their session times out.
 //
-// Heard: the connection's thread. The rest runs on the first executor.
+// The active controller tracks the connections that carry each broker's heartbeats. When the last one closes,
+// the detector connects to the broker's registered endpoint. If the connection is refused, the broker is
+// fenced immediately. Any other failure, such as a timeout or a DNS error, proves nothing and is left to the
+// session timeout. A newly active controller has no heartbeat connections yet, so it probes every unfenced
+// broker once.
+//
+// The state belongs to the environment's first executor. Each function documents where it may be called.
 #pragma once
 
 #include <map>
@@ -29,8 +31,11 @@ struct ConnectionInfo;
 
 class FailureDetector {
  public:
-  // All outlive the detector, which outlives the connections. `own_id`: this node's broker isn't looked at.
-  // `listener`: of brokers, where they are looked for; the first one of those that don't have it.
+  // `own_id` is this node's id, which LookAtAll() skips. `listener` is the name of the broker listener to
+  // probe. A broker that lacks this listener is probed on its first one.
+  //
+  // `controller`, `metadata` and `env` must outlive this object, which must outlive all connections that are
+  // passed to Heard().
   FailureDetector(NodeId own_id, std::string listener, controller::Controller& controller,
                   const metadata::MetadataCache& metadata, env::Env& env)
       : own_id_(own_id),
@@ -39,16 +44,19 @@ class FailureDetector {
         metadata_(metadata),
         env_(env) {}
 
-  // A heartbeat of `broker` has come over this connection.
+  // Records that `connection` has carried a heartbeat of `broker`, and sets `connection.on_end` to detect its
+  // closure. Must be called on the connection's executor.
   void Heard(NodeId broker, ConnectionInfo& connection);
-  // This controller has become active.
+  // Probes all unfenced brokers in the background. Must be called on the first executor when the local
+  // controller has become active.
   void LookAtAll();
-  // Another process wants to register as `broker`. Fences the one that is registered if the connection that
-  // brought its heartbeats has closed since: true, and the new one need not wait for the end of its session.
-  // Any executor.
+  // Fences `broker` if all of its heartbeat connections have closed, and returns whether it did. The caller
+  // uses this when a new process registers with the same id, so that the new process need not wait for the
+  // old session to expire. May be called on any executor.
   env::Task<bool> FenceIfLost(NodeId broker);
 
  private:
+  // Probes the listener of `broker`, and fences the broker if the connection is refused.
   env::Task<void> Look(NodeId broker);
   env::Task<void> Connected(NodeId broker);
   env::Task<void> Lost(NodeId broker);
@@ -59,8 +67,8 @@ class FailureDetector {
   controller::Controller& controller_;
   const metadata::MetadataCache& metadata_;
   env::Env& env_;
-  std::map<NodeId, int> connections_;  // that bring heartbeats
-  std::set<NodeId> lost_;              // who had one, and has none any more
+  std::map<NodeId, int> connections_;  // The number of open heartbeat connections of each broker.
+  std::set<NodeId> lost_;              // The brokers whose heartbeat connections have all closed.
 };
 
 }  // namespace dohle::server

@@ -19,7 +19,7 @@ using controller::testing::TestNode;
 constexpr NodeId kOther{2};
 constexpr int kPatienceMs = 20'000;
 
-// A controller, and a broker of another node that is registered where a listener of the test stands for it.
+// Runs a controller at which a second broker is registered. A listener of the test stands in for that broker.
 class FailureDetectorTest : public testing::Test {
  protected:
   void SetUp() override {
@@ -64,7 +64,8 @@ class FailureDetectorTest : public testing::Test {
     request.log_dirs = {Uuid(5, 5)};
     return request;
   }
-  // The answer must be `error`; without one the broker is unfenced, too.
+  // Registers the broker and expects the error code `error`. On success, a heartbeat also unfences the
+  // broker.
   void Register(Uuid incarnation, int16_t error) {
     const auto request = Request(incarnation);
     auto answer = node_.Await(node_.controller().RegisterBroker(request));
@@ -80,7 +81,7 @@ class FailureDetectorTest : public testing::Test {
     ASSERT_FALSE(heard->is_fenced);
   }
 
-  // On the executor's thread, as connections do.
+  // These helpers are coroutines, so that they run on the executor's thread as real connections do.
   static env::Task<bool> Hear(FailureDetector* detector, ConnectionInfo* connection) {
     detector->Heard(kOther, *connection);
     co_return true;
@@ -105,7 +106,7 @@ class FailureDetectorTest : public testing::Test {
   std::unique_ptr<FailureDetector> detector_;
 };
 
-TEST_F(FailureDetectorTest, WhoseConnectionClosesAndWhoRefusesIsFenced) {
+TEST_F(FailureDetectorTest, FencesBrokerThatDisconnectsAndRefusesConnections) {
   ConnectionInfo connection;
   node_.Await(Hear(detector_.get(), &connection));
   ASSERT_TRUE(connection.on_end);
@@ -114,19 +115,19 @@ TEST_F(FailureDetectorTest, WhoseConnectionClosesAndWhoRefusesIsFenced) {
   EXPECT_TRUE(Fenced(kPatienceMs));
 }
 
-TEST_F(FailureDetectorTest, WhoStillListensIsLeftAlone) {
+TEST_F(FailureDetectorTest, DoesNotFenceBrokerThatStillListens) {
   ConnectionInfo connection;
   node_.Await(Hear(detector_.get(), &connection));
   node_.Await(End(&connection));
-  // Long enough for the look; its session lasts much longer.
+  // This is long enough for the probe, and much shorter than the session timeout.
   EXPECT_FALSE(Fenced(500));
-  // Its session goes on: another process must wait, unless the connection counts.
+  // The session is still valid, so another process can register only after FenceIfLost().
   Register(Uuid(8, 8), static_cast<int16_t>(kafka::ErrorCode::kDuplicateBrokerRegistration));
   EXPECT_TRUE(node_.Await(detector_->FenceIfLost(kOther)));
   Register(Uuid(8, 8), 0);
 }
 
-TEST_F(FailureDetectorTest, AConnectionThatStaysProtectsItsBroker) {
+TEST_F(FailureDetectorTest, DoesNotFenceBrokerWithRemainingConnection) {
   ConnectionInfo first;
   ConnectionInfo second;
   node_.Await(Hear(detector_.get(), &first));
@@ -140,7 +141,7 @@ env::Task<bool> LookAtAll(FailureDetector* detector) {
   co_return true;
 }
 
-TEST_F(FailureDetectorTest, ANewControllerLooksAtEveryBroker) {
+TEST_F(FailureDetectorTest, NewActiveControllerProbesAllBrokers) {
   listener_->Stop();
   node_.Await(LookAtAll(detector_.get()));
   EXPECT_TRUE(Fenced(kPatienceMs));

@@ -31,16 +31,16 @@ class FairWorkerPool {
  private:
   using Turn = std::shared_ptr<env::OneShot<bool>>;
 
-  // Takes a free slot and returns null, or returns a turn that is set when a slot becomes free.
+  // Takes a free slot and returns null, or returns a signal that is set when a slot becomes free.
   Turn AcquireSlot(const std::string& address);
-  // Frees a slot and returns null, or returns the turn that takes over the slot.
+  // Frees a slot and returns null, or returns the signal of the job that takes over the slot.
   Turn ReleaseSlot();
 
   env::BlockingPool& threads_;
   env::Lane lane_;  // The lane guards the following members.
   int free_slots_;
   std::map<std::string, std::deque<Turn>> waiting_;
-  std::deque<std::string> rotation_;  // This holds the keys of `waiting_` in the order of their turns.
+  std::deque<std::string> rotation_;  // The keys of `waiting_`, in round-robin order.
 };
 
 }  // namespace dohle::server

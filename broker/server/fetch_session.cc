@@ -9,7 +9,7 @@
 namespace dohle::server {
 namespace {
 
-// Kafka's MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS.
+// The value of MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS in Apache Kafka.
 constexpr absl::Duration kEvictableAfter = absl::Minutes(2);
 
 int64_t MaxBytesOfAllSessions(bool privileged) {
@@ -100,7 +100,7 @@ void FetchSession::WakeChanged(std::vector<FetchPartitionRequest>* woken) {
     }
     const Entries::iterator entry = resting_[i].entry;
     if (woken != nullptr) woken->push_back(entry->request);
-    Wake(entry);  // another one comes to its place
+    Wake(entry);  // This moves the last element to index i, so i is not incremented.
   }
 }
 
@@ -133,7 +133,7 @@ bool FetchSession::NoteAnswer(const FetchPartitionKey& key, const FetchPartition
                        answer.high_watermark != last.high_watermark ||
                        answer.log_start_offset != last.log_start_offset;
   last = answer;
-  // After an error the next good answer is news again.
+  // The first successful response after an error must be sent even if the offsets have not changed.
   if (answer.has_error) last.high_watermark = Offset(-1);
   if (answer.has_records) order_.splice(order_.end(), order_, found->second);
   return changed;

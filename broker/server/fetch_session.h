@@ -1,10 +1,12 @@
-// Incremental fetch sessions (KIP-227): the broker remembers what a consumer or follower fetches, so that
-// requests and answers carry only what changed.
+// Incremental fetch sessions (KIP-227). The broker remembers the partitions that a consumer or follower
+// fetches, so that requests and responses carry only the changes.
 //
-// Of thousands of partitions that a client fetches mostly few have anything for it. The others rest: they
-// cost a fetch nothing but a look at a counter each, until they have changed.
+// A client may fetch thousands of partitions, of which usually few have new data. The session marks the
+// others as idle. An idle partition costs a fetch only one read of its change counter, until that counter
+// changes.
 //
-// A FetchSession belongs to its lane. The cache is used from any thread, through its own lane.
+// A FetchSession may only be used inside its `lane`, except for its immutable properties and used_bytes().
+// FetchSessionCache is thread-safe.
 #pragma once
 
 #include <atomic>
@@ -28,10 +30,10 @@
 namespace dohle::server {
 
 inline constexpr int32_t kNoFetchSession = 0;
-inline constexpr int32_t kInitialFetchEpoch = 0;  // asks for a new session
-inline constexpr int32_t kFinalFetchEpoch = -1;   // wants none
+inline constexpr int32_t kInitialFetchEpoch = 0;  // The request creates a new session.
+inline constexpr int32_t kFinalFetchEpoch = -1;   // The request uses no session, and closes an existing one.
 
-// What a client asks of one partition. Below Fetch 13 the topic is named, from then on it is identified.
+// Identifies a partition in a Fetch request. Versions below 13 set `topic`, and later ones set `topic_id`.
 struct FetchPartitionKey {
   std::string topic;
   TopicId topic_id;
@@ -44,18 +46,21 @@ struct FetchPartitionKey {
   }
 };
 
+// The parameters with which a client fetches one partition.
 struct FetchPartitionRequest {
   FetchPartitionKey key;
   Offset fetch_offset{0};
   LeaderEpoch current_leader_epoch = kNoLeaderEpoch;
   LeaderEpoch last_fetched_epoch = kNoLeaderEpoch;
   int32_t max_bytes = 0;
-  // Of followers.
+  // Only followers set the following fields.
   Offset log_start_offset{-1};
-  Offset high_watermark{INT64_MAX};  // that it knows (KIP-1166); INT64_MAX: it doesn't say
+  // The high watermark that the follower knows (KIP-1166), or INT64_MAX if the follower does not report it.
+  Offset high_watermark{INT64_MAX};
 };
 
-// What the session's last answer said of a partition.
+// A summary of the response for one partition. The session compares it with the previous summary to decide
+// whether an incremental response must include the partition.
 struct FetchPartitionAnswer {
   Offset high_watermark{-1};
   Offset log_start_offset{-1};
@@ -64,7 +69,7 @@ struct FetchPartitionAnswer {
   bool diverging = false;
 };
 
-// Whose session it is, if a follower's: one fetcher of a broker in one of its lives.
+// Identifies the replica fetcher that owns a session. `follower` is kNoNode for a consumer's session.
 struct SessionOwner {
   NodeId follower = kNoNode;
   BrokerEpoch broker_epoch{-1};
@@ -93,10 +98,14 @@ class FetchSession {
   bool HasRoomFor(const std::vector<FetchPartitionRequest>& requests) const;
 
   int32_t id() const { return id_; }
-  int32_t epoch() const { return epoch_; }  // that the next request must carry
+  // Returns the session epoch that the next request must carry.
+  int32_t epoch() const { return epoch_; }
   bool uses_topic_ids() const { return uses_topic_ids_; }
+  // Returns whether the session belongs to a follower, which gives it priority in the cache.
   bool privileged() const { return owner_.follower != kNoNode; }
-  // Nobody will ask on: a fetcher has one session, and may have missed the answer that began it.
+  // Returns whether a new session of `next` makes this one obsolete. That is the case if the follower has a
+  // new broker epoch, or if the same fetcher opens another session. A fetcher uses only one session, but it
+  // may have missed the response that created this one.
   bool ReplacedBy(const SessionOwner& next) const {
     return privileged() && owner_.follower == next.follower &&
            (owner_.broker_epoch != next.broker_epoch ||
@@ -104,38 +113,46 @@ class FetchSession {
   }
   size_t size() const { return by_key_.size(); }
 
-  // Adds partitions, or changes what is asked of them: they rest no more.
+  // Adds partitions to the session or updates their parameters. These partitions become active.
   void Update(std::vector<FetchPartitionRequest> requests);
+  // Removes a partition from the session, if it is present.
   void Forget(const FetchPartitionKey& key);
-  // Everything that a fetch has to look at, in the order in which it is to be filled: all but what rests.
+  // Returns the active partitions, in the order in which a fetch must read them. Idle partitions are omitted.
   std::vector<FetchPartitionRequest> Partitions() const;
 
-  // Nothing is to be told of it until `changes`, which was `seen` when it was looked at, grows.
+  // A counter that a partition increments whenever its state changes.
   using ChangeCounter = std::shared_ptr<const std::atomic<uint64_t>>;
+  // Marks a partition as idle until `changes` differs from `seen`, which is the counter's value at the time
+  // when the partition was last read.
   void Rest(const FetchPartitionKey& key, ChangeCounter changes, uint64_t seen);
-  // Those that have changed rest no more. What is asked of them is added to `woken`, which may be null.
+  // Reactivates the idle partitions whose change counter has advanced, and appends their parameters to
+  // `woken` unless it is null.
   void WakeChanged(std::vector<FetchPartitionRequest>* woken);
+  // Reactivates all idle partitions.
   void WakeAll();
-  // Of the next fetch. Another one than before sees other records.
+  // Sets the isolation level of the next fetch. If the level changes, all idle partitions are read again.
   void SetIsolationLevel(int8_t level);
-  // Null until it is set, with which nothing rests any more.
+  // Returns the listener through which the partitions notify this session, or null if none has been set.
   const std::shared_ptr<replica::SessionListener>& listener() const { return listener_; }
+  // Replaces the listener. All idle partitions become active, so that the next fetch registers the new
+  // listener with them.
   void SetListener(std::shared_ptr<replica::SessionListener> listener);
 
-  // Notes what is about to be answered; false if it needn't be said. A partition that gave records goes to
-  // the end of the order, so that all get their turn.
+  // Records the response for a partition, and returns whether an incremental response must include it. A
+  // partition that returned records moves to the end of the read order, so that it cannot starve the others.
   bool NoteAnswer(const FetchPartitionKey& key, const FetchPartitionAnswer& answer);
+  // Increments the session epoch, which wraps around to 1.
   void AdvanceEpoch();
 
   env::Lane lane;
-  env::MonotonicTime last_used;  // the cache's
+  env::MonotonicTime last_used;  // The cache maintains this field inside its own lane.
 
  private:
   static constexpr size_t kAwake = SIZE_MAX;
   struct Entry {
     FetchPartitionRequest request;
     FetchPartitionAnswer last;
-    size_t resting = kAwake;  // where in resting_
+    size_t resting = kAwake;  // The index in `resting_`, or kAwake if the partition is active.
   };
   using Entries = std::list<Entry>;
   struct Resting {
@@ -153,36 +170,43 @@ class FetchSession {
   std::atomic<int64_t> used_bytes_{0};
   int32_t epoch_ = 1;
   int8_t isolation_level_ = 0;
+  // The active partitions, in read order.
   Entries order_;
+  // The idle partitions.
   Entries at_rest_;
-  std::vector<Resting> resting_;  // in one piece: it is gone through with every fetch
+  // The change counters of the idle partitions. They are contiguous, because every fetch scans them.
+  std::vector<Resting> resting_;
   absl::flat_hash_map<FetchPartitionKey, Entries::iterator> by_key_;
   std::shared_ptr<replica::SessionListener> listener_;
 };
 
+// Holds the fetch sessions of a broker, and evicts sessions when it runs out of slots or memory.
 class FetchSessionCache {
  public:
-  // `most_sessions`: max.incremental.fetch.session.cache.slots. Both references outlive the cache.
+  // `most_sessions` is the value of max.incremental.fetch.session.cache.slots. `clock` and `random` must
+  // outlive this object.
   FetchSessionCache(size_t most_sessions, const env::Clock& clock, env::Random& random,
                     metrics::Counter evictions = {})
       : most_sessions_(most_sessions), clock_(clock), random_(random), evictions_(std::move(evictions)) {}
 
-  // Null if there is no such session.
+  // Returns the session and marks it as used, or returns null if it does not exist.
   env::Task<std::shared_ptr<FetchSession>> Find(int32_t id);
-  // Null if the cache is full of sessions that are in use: the client then goes on without one.
-  // `expected_bytes` is the memory that the session's first partitions need.
+  // Creates a session, and removes the sessions that it makes obsolete. Returns null if the cache is full and
+  // no session can be evicted. The client then continues with full Fetch requests. `expected_bytes` is the
+  // memory that the session's first partitions need.
   env::Task<std::shared_ptr<FetchSession>> Create(bool uses_topic_ids, SessionOwner owner = {},
                                                   int64_t expected_bytes = 0);
   // Returns the estimated memory of all sessions.
   int64_t used_bytes() const { return used_bytes_->load(std::memory_order_relaxed); }
   env::Task<void> Remove(int32_t id);
   env::Task<size_t> size();
-  // As of now, in no order.
+  // Returns a snapshot of all sessions, in no particular order.
   env::Task<std::vector<std::shared_ptr<FetchSession>>> All();
 
  private:
-  // Makes room by dropping the session that has been unused for the longest, if for long enough, or for a
-  // follower any of a consumer (KIP-227).
+  // Returns whether a slot is free, after evicting the least recently used evictable session if necessary. A
+  // session is evictable if it has been unused for two minutes. A follower (`privileged`) may also evict any
+  // consumer's session (KIP-227).
   bool MakeRoom(bool privileged);
   // Returns whether `bytes` more fit. If necessary, the function first evicts the largest of the sessions
   // that are long unused or more than twice that size. A consumer evicts only unused sessions of followers.
@@ -195,7 +219,8 @@ class FetchSessionCache {
   const SessionMemoryCounter used_bytes_ = std::make_shared<std::atomic<int64_t>>(0);
   env::Lane lane_;
   absl::flat_hash_map<int32_t, std::shared_ptr<FetchSession>> sessions_;
-  // Before then no session has been unused for long enough: who has none asks with every fetch.
+  // No session becomes evictable by age before this time. Clients without a session ask for one in every
+  // fetch, so the cache avoids repeating the scan until then.
   env::MonotonicTime full_until_;
 };
 

@@ -40,7 +40,7 @@ FetchPartitionAnswer Said(int64_t high_watermark, bool records = false) {
   return answer;
 }
 
-TEST(FetchSessionTest, RemembersChangesAndForgets) {
+TEST(FetchSessionTest, AddsUpdatesAndRemovesPartitions) {
   FetchSession session(1, false);
   session.Update({Ask("a", 0), Ask("b", 1)});
   EXPECT_EQ(Order(session), "a0@0 b1@0 ");
@@ -51,7 +51,7 @@ TEST(FetchSessionTest, RemembersChangesAndForgets) {
   EXPECT_EQ(Order(session), "a0@5 c2@0 ");
 }
 
-TEST(FetchSessionTest, OnlyNewsIsAnswered) {
+TEST(FetchSessionTest, ReportsOnlyChangedPartitions) {
   FetchSession session(1, false);
   session.Update({Ask("a", 0)});
   const FetchPartitionKey key = Ask("a", 0).key;
@@ -65,14 +65,14 @@ TEST(FetchSessionTest, OnlyNewsIsAnswered) {
   EXPECT_TRUE(session.NoteAnswer(key, Said(11)));
 }
 
-TEST(FetchSessionTest, WhoGotRecordsGoesToTheEnd) {
+TEST(FetchSessionTest, PartitionWithRecordsMovesToEnd) {
   FetchSession session(1, false);
   session.Update({Ask("a", 0), Ask("b", 0), Ask("c", 0)});
   session.NoteAnswer(Ask("a", 0).key, Said(1, true));
   EXPECT_EQ(Order(session), "b0@0 c0@0 a0@0 ");
 }
 
-TEST(FetchSessionTest, WhatRestsIsLookedAtWhenItHasChanged) {
+TEST(FetchSessionTest, ReactivatesIdlePartitionAfterChange) {
   FetchSession session(1, false);
   session.Update({Ask("a", 0), Ask("b", 0), Ask("c", 0), Ask("d", 0)});
   std::vector<std::shared_ptr<std::atomic<uint64_t>>> changes;
@@ -91,14 +91,14 @@ TEST(FetchSessionTest, WhatRestsIsLookedAtWhenItHasChanged) {
   EXPECT_EQ(Order(session), "d0@0 a0@0 c0@0 b0@7 ");
 }
 
-TEST(FetchSessionTest, WhatChangedBeforeItRestedIsNoticed) {
+TEST(FetchSessionTest, DetectsChangeBeforePartitionBecameIdle) {
   FetchSession session(1, false);
   session.Update({Ask("a", 0)});
   session.Rest(Ask("a", 0).key, std::make_shared<std::atomic<uint64_t>>(6), 5);
   EXPECT_EQ(Woken(session), 1U);
 }
 
-TEST(FetchSessionTest, WhatRestsCanBeForgottenAndWoken) {
+TEST(FetchSessionTest, IdlePartitionsCanBeRemovedAndReactivated) {
   FetchSession session(1, false);
   session.Update({Ask("a", 0), Ask("b", 0), Ask("c", 0)});
   const auto changes = std::make_shared<std::atomic<uint64_t>>(0);
@@ -110,7 +110,7 @@ TEST(FetchSessionTest, WhatRestsCanBeForgottenAndWoken) {
   EXPECT_EQ(Woken(session), 0U);
 }
 
-TEST(FetchSessionTest, AFetcherHasOneSessionInEachLifeOfItsBroker) {
+TEST(FetchSessionTest, IsReplacedBySameFetcherOrNewBrokerEpoch) {
   const FetchSession session(1, true, {NodeId(2), BrokerEpoch(7), "broker-2-fetcher-0"});
   EXPECT_TRUE(session.ReplacedBy({NodeId(2), BrokerEpoch(7), "broker-2-fetcher-0"}));
   EXPECT_FALSE(session.ReplacedBy({NodeId(2), BrokerEpoch(7), "broker-2-fetcher-1"}));
@@ -119,14 +119,14 @@ TEST(FetchSessionTest, AFetcherHasOneSessionInEachLifeOfItsBroker) {
   EXPECT_FALSE(FetchSession(1, true).ReplacedBy({NodeId(2), BrokerEpoch(7), ""})) << "a consumer's";
 }
 
-TEST(FetchSessionTest, TheEpochWrapsToOne) {
+TEST(FetchSessionTest, EpochStartsAtOneAndAdvances) {
   FetchSession session(1, false);
   EXPECT_EQ(session.epoch(), 1);
   session.AdvanceEpoch();
   EXPECT_EQ(session.epoch(), 2);
 }
 
-TEST(FetchSessionCacheTest, AFullOneHasRoomForFollowersAndOnceASessionIsLongUnused) {
+TEST(FetchSessionCacheTest, FullCacheEvictsForFollowersAndEvictsExpiredSessions) {
   env::SimWorld world(1);
   env::Env& env = world.AddNode("node").env();
   FetchSessionCache cache(2, env.clock, env.random);
@@ -146,7 +146,7 @@ TEST(FetchSessionCacheTest, AFullOneHasRoomForFollowersAndOnceASessionIsLongUnus
   EXPECT_TRUE(is_made({NodeId(2), BrokerEpoch(1), "fetcher"}));
 }
 
-TEST(FetchSessionCacheTest, LargeSessionsGiveWayWhenTheMemoryIsUsedUp) {
+TEST(FetchSessionCacheTest, EvictsLargeSessionsWhenMemoryIsExhausted) {
   env::SimWorld world(1);
   env::Env& env = world.AddNode("node").env();
   FetchSessionCache cache(1000, env.clock, env.random);

@@ -40,14 +40,16 @@ std::vector<FetchPartitionRequest> Requested(const FetchRequest& request) {
   return requested;
 }
 
-// Before the session is gone through for what has changed.
+// Connects `poll` to the session's listener. This must happen before the session is scanned for changed
+// partitions, so that no change is missed.
 void ListenAs(const FetchReader& reader, const FetchRequest& request, FetchSession* session,
               FetchPoll* poll) {
-  // Of these it depends what there is to be told.
+  // The isolation level and the choice of a read replica can change the response for an idle partition.
   session->SetIsolationLevel(request.isolation_level);
   if (!reader.rack.empty()) session->WakeAll();
   const auto& before = session->listener();
-  // Registered anew, a follower is to be noted as such everywhere (KIP-903).
+  // If the follower has a new broker epoch, every partition must record that epoch (KIP-903). A new listener
+  // causes all of them to be read.
   const bool goes_on = before != nullptr && before->broker_epoch() == reader.broker_epoch &&
                        before->Begin(poll->waiter, poll->began_ms);
   if (!goes_on) {

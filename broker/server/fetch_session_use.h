@@ -1,4 +1,5 @@
-// How one Fetch takes part in its client's session (KIP-227, FetchManager of Kafka).
+// Applies one Fetch request to its client's fetch session (KIP-227). The corresponding class in Apache Kafka
+// is FetchManager. The functions must be called outside of any lane.
 #pragma once
 
 #include <cstdint>
@@ -18,34 +19,42 @@ struct FetchRequest;
 
 namespace dohle::server {
 
-// Who asks.
+// Describes the sender of a Fetch request. The strings borrow from the request.
 struct FetchReader {
-  NodeId follower = kNoNode;  // kNoNode: a consumer
+  NodeId follower = kNoNode;  // The follower's broker id, or kNoNode for a consumer.
   BrokerEpoch broker_epoch{-1};
   std::string_view client_id;
   bool uses_topic_ids = false;
   bool only_from_leader = true;
-  std::string_view rack;  // "": it reads from the leader
+  // The consumer's rack (KIP-392). It is empty if no preferred read replica is to be selected.
+  std::string_view rack;
 
+  // Returns whether the sender is a follower.
   bool follows() const { return follower != kNoNode; }
 };
 
-// Who waits, and who is to be told by the partitions: himself, or his session for him. What is committed
-// while the partitions of a session are looked at counts twice: an answer may have so much less than
-// min_bytes.
+// The long poll of one Fetch request.
+//
+// Records that are committed while the session's partitions are being read may be counted twice, once by the
+// read and once by the notification. The response may therefore fall short of min_bytes by that amount.
 struct FetchPoll {
-  std::shared_ptr<replica::FetchWaiter> waiter;  // null: nobody waits
+  std::shared_ptr<replica::FetchWaiter> waiter;  // Null if the request does not wait.
+  // The listener that the partitions notify. It is `waiter` itself, or the session's listener, which passes
+  // the notifications on to `waiter`.
   std::shared_ptr<replica::FetchListener> listener;
-  int64_t began_ms = 0;  // monotonic
+  int64_t began_ms = 0;  // The start of the request, on the monotonic clock.
 };
 
+// The session that one Fetch request uses.
 struct SessionUse {
-  std::shared_ptr<FetchSession> session;             // null: none
-  bool incremental = false;                          // the answer leaves out what hasn't changed
-  kafka::ErrorCode error = kafka::ErrorCode::kNone;  // of the whole request
+  std::shared_ptr<FetchSession> session;             // Null if the request has no session.
+  bool incremental = false;                          // True if the response omits unchanged partitions.
+  kafka::ErrorCode error = kafka::ErrorCode::kNone;  // The top-level error of the response.
 };
 
-// Finds the session that the request names, or makes the one that it asks for.
+// Looks up the session that an incremental request names, and sets FETCH_SESSION_ID_NOT_FOUND if it does not
+// exist. For a full request, the function removes the previous session and creates a new one if the client
+// asks for it and the cache has room. The references must outlive the task.
 env::Task<SessionUse> OpenSession(FetchSessionCache& cache, const kafka::FetchRequest& request,
                                   const FetchReader& reader);
 

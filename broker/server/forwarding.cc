@@ -18,7 +18,8 @@ namespace {
 
 constexpr absl::Duration kPause = absl::Milliseconds(50);
 
-// Nobody is authenticated: what Kafka serialises for everybody on a plaintext listener.
+// Returns the principal that Apache Kafka serializes for clients of a PLAINTEXT listener. Dohle does not
+// authenticate clients, so it is the only principal.
 std::string AnonymousPrincipal() {
   kafka::DefaultPrincipalData principal;
   principal.type = "User";
@@ -87,7 +88,7 @@ env::Task<bool> MayAskAgain(RequestContext& context) {
   const auto not_controller = static_cast<int16_t>(kafka::ErrorCode::kNotController);
   if (std::find(errors.begin(), errors.end(), not_controller) == errors.end()) co_return false;
   ControllerChannel& channel = context.services.controller_channel;
-  // Active, and yet it can't: its log has failed.
+  // If this node is the active controller and still returned NOT_CONTROLLER, its metadata log has failed.
   if (channel.is_local() || TimeLeft(context) <= absl::ZeroDuration()) co_return false;
   co_return co_await channel.WaitForChange(kPause);
 }

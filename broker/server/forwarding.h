@@ -1,5 +1,7 @@
-// Requests of clients that are the active controller's business, on a node that isn't it: they travel to it
-// as they came, in an Envelope (KIP-590), and its answer goes back as it comes.
+// Forwards client requests that only the active controller can serve. The request travels unchanged inside an
+// Envelope request (KIP-590), and the controller's response is returned to the client unchanged.
+//
+// The functions run on the executor of the request's connection.
 #pragma once
 
 #include <memory>
@@ -20,20 +22,27 @@
 
 namespace dohle::server {
 
-// How long a client's request looks for an active controller: less than most clients wait.
+// How long a forwarded request waits for an active controller, counted from its arrival. This is shorter than
+// the request timeout of most clients.
 inline constexpr absl::Duration kForwardPatience = absl::Seconds(25);
 
+// The result of an attempt to forward a request.
 struct Forwarded {
-  bool serve_here = false;  // this node is the active controller, or there is none
-  // Else: the answer to the client; nothing if there is none, as the connection is to be closed.
+  // True if the request must be served locally, because this node is the active controller or because no
+  // active controller could be reached.
+  bool serve_here = false;
+  // The encoded response for the client, if `serve_here` is false. It is nullopt if the controller rejected
+  // the envelope, in which case the connection is closed.
   std::optional<kafka::EncodedMessage> answer;
 };
 
-// Hands the whole request on, if this node isn't the active controller. Lets the next request start.
+// Forwards the whole request, unless this node is the active controller. Calls RequestContext::AllowNext()
+// before it waits for the controller.
 env::Task<Forwarded> ForwardToController(RequestContext& context);
 
-// After a request was served here: whether its answer (RequestContext::errors) says that this node isn't the
-// active controller, and there is time left to find out who is. Waits for a moment if so.
+// Decides whether to retry a request that has just been served locally. Returns true, after a short wait, if
+// `context.errors` contains NOT_CONTROLLER, this node is not the active controller, and kForwardPatience has
+// not elapsed.
 env::Task<bool> MayAskAgain(RequestContext& context);
 
 // Calls `serve` if this node is the active controller, and otherwise forwards the request. If no controller
@@ -46,11 +55,16 @@ env::Task<std::optional<kafka::EncodedMessage>> ServeOnActiveController(
     RequestContext& context, std::string_view body, bool (*accept)(RequestContext&, std::string_view body),
     ServeFunction serve);
 
-// The bytes of the active controller's answer, header first, to the request in `frame`, which outlives the
-// call. kAborted: this node is the active controller; kUnavailable: there is none; kInternal: it refused.
+// Forwards the request in `frame`, and returns the controller's response. Both consist of a header and a
+// body, without the size prefix. `frame` must outlive the task.
+//
+// Returns kInternal if the controller rejected the envelope. Other errors come from
+// ControllerChannel::Call(). In particular, kAborted means that this node is the active controller, and
+// kUnavailable means that there is none.
 env::Task<StatusOr<std::string>> ForwardFrame(RequestContext& context, std::string_view frame);
 
-// Likewise for a part of a request, as a request of its own. The response borrows from the context.
+// Like ForwardFrame(), but forwards `request`, which the handler has built from a part of the client's
+// request, and decodes the response. The response borrows from a buffer that `context` keeps alive.
 template <typename Response, typename Request>
 env::Task<StatusOr<Response>> ForwardPart(RequestContext& context, const Request& request) {
   kafka::RequestHeader header;

@@ -23,9 +23,9 @@ namespace {
 using kafka::EnvelopeRequest;
 using kafka::EnvelopeResponse;
 
-constexpr int16_t kVersion = 3;  // of CreatePartitions
+constexpr int16_t kVersion = 3;  // The version of the CreatePartitions request.
 
-// A broker, and an active controller elsewhere that answers what comes in Envelopes.
+// Simulates a broker and a fake active controller on another node that responds to Envelope requests.
 class ForwardingTest : public testing::Test {
  protected:
   ForwardingTest()
@@ -73,12 +73,12 @@ class ForwardingTest : public testing::Test {
   ControllerChannel channel_;
   TestServices services_;
   ConnectionInfo connection_;
-  std::string data_, principal_, host_bytes_;  // of the last Envelope
+  std::string data_, principal_, host_bytes_;  // The fields of the most recent Envelope request.
   std::string answer_;
   int16_t error_ = 0;
 };
 
-TEST_F(ForwardingTest, ARequestTravelsAsItCame) {
+TEST_F(ForwardingTest, ForwardsRequestUnchanged) {
   std::string frame = "header and body";
   answer_ = "header and answer";
   RequestContext context(*services_, connection_, frame, node_.env().clock.Now());
@@ -95,7 +95,7 @@ TEST_F(ForwardingTest, ARequestTravelsAsItCame) {
   EXPECT_FALSE(context.close_connection());
 }
 
-TEST_F(ForwardingTest, WhatTheControllerCantReadClosesTheConnection) {
+TEST_F(ForwardingTest, ClosesConnectionWhenControllerRejectsEnvelope) {
   std::string frame = "x";
   error_ = static_cast<int16_t>(kafka::ErrorCode::kUnsupportedVersion);
   RequestContext context(*services_, connection_, frame, node_.env().clock.Now());
@@ -105,8 +105,8 @@ TEST_F(ForwardingTest, WhatTheControllerCantReadClosesTheConnection) {
   EXPECT_TRUE(context.close_connection());
 }
 
-// Nobody is active for longer than clients wait: the handler here says so.
-TEST_F(ForwardingTest, NobodyIsActive) {
+// If no controller becomes active in time, the local handler must report the error.
+TEST_F(ForwardingTest, ServesLocallyWhenNoControllerBecomesActive) {
   std::string frame = "x";
   error_ = static_cast<int16_t>(kafka::ErrorCode::kNotController);
   RequestContext context(*services_, connection_, frame, node_.env().clock.Now());
@@ -116,7 +116,7 @@ TEST_F(ForwardingTest, NobodyIsActive) {
   EXPECT_GE(node_.env().clock.Now() - before, kForwardPatience);
 }
 
-TEST_F(ForwardingTest, APartOfARequest) {
+TEST_F(ForwardingTest, ForwardsPartOfRequest) {
   kafka::ResponseHeader header;
   header.correlation_id = 9;
   kafka::CreatePartitionsResponse response;

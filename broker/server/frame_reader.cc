@@ -12,7 +12,7 @@ namespace dohle::server {
 namespace {
 
 constexpr size_t kSizeBytes = 4;
-// This is the smallest read and the smallest step by which a buffer grows while memory is short.
+// The size of a read while memory is short, and the smallest step by which a buffer grows.
 constexpr size_t kMinReadBytes = 1024;
 
 int32_t ReadSize(const char* p) {

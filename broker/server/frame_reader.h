@@ -91,8 +91,8 @@ class FrameReader {
   env::Connection& connection_;
   const size_t max_frame_bytes_;
   MemoryAccount& account_;
-  std::string buffered_;  // These bytes have been read but do not belong to a Frame yet.
-  size_t consumed_ = 0;   // This many bytes at the start of buffered_ are no longer needed.
+  std::string buffered_;  // The bytes that have been read but do not belong to a Frame yet.
+  size_t consumed_ = 0;   // The number of bytes at the start of `buffered_` that are no longer needed.
   size_t buffer_charge_bytes_ = 0;
   bool waited_ = false;
 };

@@ -15,7 +15,7 @@ namespace {
 
 using namespace std::string_literals;
 
-// Whatever comes over one connection, and what its reader makes of it.
+// Sends bytes over one simulated connection, and records the result of the FrameReader at the other end.
 class FrameReaderTest : public testing::Test {
  protected:
   FrameReaderTest() {
@@ -65,7 +65,7 @@ class FrameReaderTest : public testing::Test {
   std::optional<StatusOr<std::string>> result_;
 };
 
-TEST_F(FrameReaderTest, AFrameMayComeInPieces) {
+TEST_F(FrameReaderTest, ReassemblesFragmentedFrame) {
   Run("\0\0\0\x05he"s, absl::Seconds(50), "llo");
   ASSERT_TRUE(result_->ok()) << result_->status();
   EXPECT_EQ(**result_, "hello");

@@ -38,10 +38,11 @@ env::Task<StatusOr<Offset>> GroupPartitionLog::Append(PartitionIndex index, std:
   auto appended = co_await partition->Append(bytes, options);
   if (!appended.ok()) {
     if (absl::IsUnavailable(appended.status())) co_return appended.status();
-    // A full disk is no matter of the batch's size.
+    // A full disk is also reported as kResourceExhausted, but to the coordinator that code means that the
+    // batch is too large.
     co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(appended.status()));
   }
-  // Nothing was written, and there is no offset to wait for.
+  // A rejected batch was not written, so there is no offset to wait for.
   if (appended->rejection != storage::AppendRejection::kNone) {
     co_return MakeStatus(StatusCode::kResourceExhausted, "{}", appended->rejection_reason);
   }
@@ -51,9 +52,10 @@ env::Task<StatusOr<Offset>> GroupPartitionLog::Append(PartitionIndex index, std:
   if (!appended->committed) {
     Status committed = co_await partition->WaitUntilCommitted(
         appended->last_offset + 1, appended->leader_epoch, absl::InfiniteDuration());
-    // Fewer replicas than asked for have it; no less is it committed.
+    // kAborted means that the ISR has shrunk below min.insync.replicas. The batch is committed nevertheless.
     if (!committed.ok() && !absl::IsAborted(committed)) {
-      // A disk that has failed, too: another replica leads soon.
+      // Other errors, including a failed disk, are reported as lost leadership, because another replica will
+      // soon take over.
       if (absl::IsUnavailable(committed) || absl::IsDeadlineExceeded(committed)) co_return committed;
       co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(committed));
     }
@@ -99,7 +101,7 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> GroupPartitionLog::Read(Pa
   StatusOr<size_t> got = co_await env::RunBlocking<StatusOr<size_t>>(pool_, read_bytes);
   if (!got.ok()) co_return got.status();
   chunk.batches.resize(*got);
-  // The last batch may be cut by max_bytes.
+  // The read may have cut off the last batch at max_bytes.
   kafka::BatchCursor cursor(chunk.batches);
   size_t whole = 0;
   while (auto batch = cursor.Next()) {
@@ -149,6 +151,7 @@ env::Task<void> GroupPublisher::Publish(const metadata::MetadataUpdate& update) 
                        (before != nullptr && update.changes.deleted_topics.contains(before->id));
   const TopicId now = after == nullptr ? TopicId() : after->id;
   const bool another = touched && now != topic_;
+  // If the topic was deleted or recreated, the coordinator must drop the groups of the previous topic.
   for (PartitionIndex index(0); another && index < PartitionIndex(count); ++index) groups_.OnDeleted(index);
   if (another && after != nullptr && after->partition_count() > 0)
     groups_.OnTopicFound(after->partition_count());

@@ -1,5 +1,5 @@
-// What the group coordinator sees of the rest of the broker: the partitions of __consumer_offsets, the
-// topics, and which of its partitions it leads.
+// Adapters that connect the group coordinator to the rest of the broker. They give it access to the
+// partitions of __consumer_offsets and to the topic metadata, and they notify it of leadership changes.
 #pragma once
 
 #include <string>
@@ -23,9 +23,11 @@ namespace dohle::server {
 
 class TopicMetricsTable;
 
+// Implements the coordinator's PartitionLog on this broker's replicas of __consumer_offsets. Append() writes
+// with acks=all and returns when the batch is committed.
 class GroupPartitionLog : public coordinator::PartitionLog {
  public:
-  // All outlive it.
+  // All arguments must outlive this object.
   GroupPartitionLog(const replica::PartitionRegistry& partitions, TopicMetricsTable& metrics,
                     env::Clock& clock, env::BlockingPool& pool)
       : partitions_(partitions), metrics_(metrics), clock_(clock), pool_(pool) {}
@@ -41,6 +43,8 @@ class GroupPartitionLog : public coordinator::PartitionLog {
   env::BlockingPool& pool_;
 };
 
+// Implements the coordinator's TopicLookup on the current metadata image. `metadata` must outlive this
+// object.
 class ImageTopicLookup : public coordinator::TopicLookup {
  public:
   explicit ImageTopicLookup(const metadata::MetadataCache& metadata) : metadata_(metadata) {}
@@ -52,10 +56,13 @@ class ImageTopicLookup : public coordinator::TopicLookup {
   const metadata::MetadataCache& metadata_;
 };
 
-// Tells the coordinator what it leads and which topics have gone. To be added after the replicas' publisher:
-// what is elected can be read.
+// Notifies the coordinator when this broker gains or loses the leadership of a partition of
+// __consumer_offsets, and when topics are deleted. This publisher must be added after the one that updates
+// the replicas, so that a partition can be read as soon as the coordinator is elected for it.
 class GroupPublisher : public metadata::MetadataPublisher {
  public:
+  // `incarnation` is the incarnation id with which this process registers. Leaderships are ignored until the
+  // metadata contains that registration. `groups` must outlive this object.
   GroupPublisher(NodeId node_id, const Uuid& incarnation, coordinator::GroupCoordinator& groups)
       : node_id_(node_id), life_(node_id, incarnation), groups_(groups) {}
 
@@ -65,7 +72,7 @@ class GroupPublisher : public metadata::MetadataPublisher {
  private:
   const NodeId node_id_;
   metadata::OwnLife life_;
-  TopicId topic_;  // __consumer_offsets, as it was published last; zero = there is none
+  TopicId topic_;  // The id of __consumer_offsets in the last update, or zero if the topic did not exist.
   coordinator::GroupCoordinator& groups_;
 };
 

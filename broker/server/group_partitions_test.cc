@@ -62,7 +62,8 @@ class GroupPublisherTest : public testing::Test {
   static env::Task<void> Publish(GroupPublisher& publisher, const metadata::MetadataUpdate& update) {
     co_await publisher.Publish(update);
   }
-  // All partitions of __consumer_offsets are led by `leader`, and `incarnation` is registered.
+  // Publishes an image in which `leader` leads all partitions of __consumer_offsets, and in which this broker
+  // is registered with `incarnation`.
   void Publish(NodeId leader, int32_t leader_epoch, const Uuid& incarnation, bool everything,
                const TopicId& id = kOffsets) {
     auto image = std::make_shared<MetadataImage>();
@@ -103,7 +104,7 @@ class GroupPublisherTest : public testing::Test {
     const auto answer = co_await groups.Heartbeat(request, 4);
     *said = kafka::ErrorFromCode(answer.error_code);
   }
-  // The group has no such member; what matters is whether that is known here.
+  // Returns whether this broker coordinates `group`. Only the coordinator responds with UNKNOWN_MEMBER_ID.
   bool Coordinates(std::string_view group = "group") {
     ErrorCode said = ErrorCode::kNone;
     env::Spawn(*node_.env().executors.front(), Beat(*groups_, group, &said));
@@ -136,7 +137,7 @@ TEST_F(GroupPublisherTest, CoordinatesNothingBeforeTheRegistration) {
   EXPECT_TRUE(Coordinates());
 }
 
-TEST_F(GroupPublisherTest, ASnapshotMayTellThatAnotherLeads) {
+TEST_F(GroupPublisherTest, ResignsWhenSnapshotNamesAnotherLeader) {
   Publish(kSelf, 3, kOurs, true);
   EXPECT_TRUE(Coordinates());
   Publish(kSelf, 3, kOurs, true);
@@ -145,8 +146,9 @@ TEST_F(GroupPublisherTest, ASnapshotMayTellThatAnotherLeads) {
   EXPECT_FALSE(Coordinates());
 }
 
-// The topic was made with another setting, here or by Apache Kafka: groups are where they were put.
-TEST_F(GroupPublisherTest, TheTopicTellsHowManyPartitionsThereAre) {
+// The topic may have been created with a different setting, by Dohle or by Apache Kafka. Groups must stay in
+// their existing partitions.
+TEST_F(GroupPublisherTest, TakesPartitionCountFromExistingTopic) {
   EXPECT_EQ(groups_->partition_count(), 1);
   partitions_ = 4;
   Publish(kSelf, 3, kOurs, true);
@@ -157,7 +159,7 @@ TEST_F(GroupPublisherTest, TheTopicTellsHowManyPartitionsThereAre) {
   }
 }
 
-TEST_F(GroupPublisherTest, ATopicMadeAnewBeginsAnew) {
+TEST_F(GroupPublisherTest, ReloadsWhenOffsetsTopicIsRecreated) {
   Publish(kSelf, 12, kOurs, true);
   EXPECT_TRUE(Coordinates());
   Publish(kSelf, 12, kOurs, false, TopicId());
@@ -165,16 +167,16 @@ TEST_F(GroupPublisherTest, ATopicMadeAnewBeginsAnew) {
   Publish(kSelf, 0, kOurs, false, TopicId(0, 8));
   EXPECT_TRUE(Coordinates());
   partitions_ = 2;
-  Publish(kSelf, 0, kOurs, false, TopicId(0, 9));  // deleted and made within one update
+  Publish(kSelf, 0, kOurs, false, TopicId(0, 9));  // The topic is deleted and recreated within one update.
   EXPECT_EQ(groups_->partition_count(), 2);
   EXPECT_TRUE(Coordinates());
 }
 
-// The only partition of __consumer_offsets is here, led by this broker, which has no other.
+// This broker leads the only partition of __consumer_offsets, and has no other partition.
 class GroupPartitionLogTest : public testing::Test {
  protected:
   GroupPartitionLogTest() : log_(partitions_, topic_metrics_, node_.env().clock, node_.env().blocking_pool) {}
-  // The partition doesn't outlive the chains that use it.
+  // The crash destroys the coroutines that use the partition before the partition itself is destroyed.
   ~GroupPartitionLogTest() override { node_.Crash(env::SimNode::Death::kProcess); }
 
   void Open(const storage::LogConfig& config) {
@@ -211,7 +213,7 @@ class GroupPartitionLogTest : public testing::Test {
   GroupPartitionLog log_;
 };
 
-TEST_F(GroupPartitionLogTest, WhatIsLargerThanASegmentIsntTakenForWritten) {
+TEST_F(GroupPartitionLogTest, RejectsBatchLargerThanSegment) {
   storage::LogConfig config;
   config.segment_bytes = 1000;
   Open(config);

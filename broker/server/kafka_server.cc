@@ -13,17 +13,18 @@
 namespace dohle::server {
 namespace {
 
-// Between two looks for idle connections. A tenth of the time that they may be idle is exact enough.
+// The minimum interval between checks for idle connections. Otherwise the interval is a tenth of
+// connections.max.idle.ms, which is precise enough.
 constexpr absl::Duration kShortestUpkeepInterval = absl::Milliseconds(100);
 
 // Choosing victims visits all connections of an event loop, so this fraction of them is closed at a time.
 constexpr size_t kEvictedFraction = 64;
 
-// Between two looks whether those who wait can be served.
+// The interval at which the admission of waiting connections is retried.
 constexpr absl::Duration kLookInterval = absl::Milliseconds(100);
 constexpr absl::Duration kBetweenWarnings = absl::Seconds(30);
 
-// The number of the listener that brokers use among each other.
+// Returns the index of the inter-broker listener, or nullopt if this server does not have it.
 std::optional<size_t> InterBroker(const KafkaServerOptions& options) {
   for (size_t i = 0; i < options.listeners.size(); ++i) {
     if (options.listeners[i].name == options.inter_broker_listener) return i;

@@ -1,14 +1,14 @@
-// The listeners and the connections behind them.
+// Owns a set of Kafka listeners and their connections.
 //
-// When max.connections is reached, who connects waits to be served until others have left, as with Kafka; and
-// who comes faster than max.connection.creation.rate allows waits for its turn.
+// As in Apache Kafka, a new connection waits until another one closes if max.connections is reached, and it
+// is delayed if it exceeds max.connection.creation.rate.
 //
 // The server also keeps within its share of the file descriptors. At that limit, a new connection replaces an
 // existing one, so that followers and ordinary clients can still connect. The clients, a separate
 // inter-broker listener and the connections of other nodes each have their own MemoryBudget.
 //
-// Start: any thread; Stop: a coroutine on any executor. Connections live on the executors that they were
-// dealt to.
+// Start() may be called on any thread, and Stop() may be awaited on any executor. Each connection stays on
+// the executor to which it was assigned when it was accepted.
 #pragma once
 
 #include <atomic>
@@ -35,21 +35,29 @@ namespace dohle::server {
 struct Services;
 
 struct ListenerOptions {
-  std::string name;  // "PLAINTEXT"
+  std::string name;  // The listener's name, for example "PLAINTEXT".
   env::Endpoint endpoint;
 };
 
 struct KafkaServerOptions {
   std::vector<ListenerOptions> listeners;
-  int send_buffer_bytes = 102'400;     // socket.send.buffer.bytes, -1: the system's choice
-  int receive_buffer_bytes = -1;       // socket.receive.buffer.bytes
-  size_t max_frame_bytes = 100 << 20;  // socket.request.max.bytes
-  int64_t memory_budget_bytes = kDefaultMemoryBudgetBytes;  // queued.max.request.bytes
-  absl::Duration max_idle_time = absl::Minutes(10);  // connections.max.idle.ms; negative: none is too long
-  const ServerMetrics* metrics = nullptr;            // null: nobody counts
-  // As they are now, the listeners' in their order here; any thread. None: there are no limits.
+  // The value of socket.send.buffer.bytes. -1 selects the operating system's default.
+  int send_buffer_bytes = 102'400;
+  // The value of socket.receive.buffer.bytes. -1 selects the operating system's default.
+  int receive_buffer_bytes = -1;
+  // The value of socket.request.max.bytes.
+  size_t max_frame_bytes = 100 << 20;
+  // The value of queued.max.request.bytes.
+  int64_t memory_budget_bytes = kDefaultMemoryBudgetBytes;
+  // The value of connections.max.idle.ms. A negative value means no limit.
+  absl::Duration max_idle_time = absl::Minutes(10);
+  // The metrics to update, which must outlive the server. If this is null, no metrics are recorded.
+  const ServerMetrics* metrics = nullptr;
+  // Returns the current limits, with the per-listener limits in the order of `listeners`. The function is
+  // called on any thread. If it is empty, there are no limits.
   std::function<ConnectionLimits()> connection_limits;
-  std::string inter_broker_listener;  // "" or another server's: none of these
+  // The name of the inter-broker listener. It may be empty, or name a listener of another server.
+  std::string inter_broker_listener;
   // The number of file descriptors that connections may use. A separate inter-broker listener gets half.
   int64_t max_descriptors = INT32_MAX;
   ListenerRole role = ListenerRole::kBroker;  // The role selects the names of the memory pools.
@@ -57,64 +65,72 @@ struct KafkaServerOptions {
 
 class KafkaServer {
  public:
-  // `env` outlives the server.
+  // `env` must outlive this object.
   KafkaServer(env::Env& env, KafkaServerOptions options);
-  ~KafkaServer();  // after Stop, or once the environment has stopped: a crash
+  // May be destroyed only after Stop() has completed, or after the environment has stopped, as in a crash.
+  ~KafkaServer();
 
-  // Listens; who connects waits until Serve. After an error nothing listens.
+  // Opens all listeners. Connections are accepted, but they are not served until Serve() is called. If any
+  // listener fails, the function closes the others and returns the error.
   Status Start();
-  // Begins to serve, those who wait first. Both outlive the server. Once.
+  // Starts serving connections, beginning with those that are already waiting. Must be called only once. Both
+  // arguments must outlive this object.
   void Serve(Services& services, const Dispatcher& dispatcher);
-  // Where it listens, with the ports that the system chose, in the order of the options.
+  // Returns the bound endpoints in the order of the options, including ports that the system has chosen.
   std::vector<ListenerOptions> local_listeners() const;
-  // Accepts no more and closes every connection; returns when all are closed.
+  // Stops accepting connections and closes all existing ones. Returns when their sockets have been closed.
   env::Task<void> Stop();
 
   int64_t connection_count() const { return quotas_.all(); }
   // Return the usage of all memory budgets together and of each one. Any thread may call them.
   uint64_t request_bytes_in_memory() const;
   std::vector<MemoryPoolSample> MemoryPools() const;
-  // Requests that wait to be let in, and answers that wait for those before them or for the client. Any
-  // thread.
+  // Returns the number of requests that are waiting for memory. May be called on any thread.
   int64_t requests_waiting() const;
+  // Returns the number of responses that are complete but have not been sent, because they wait for earlier
+  // responses or for the client. May be called on any thread.
   int64_t answers_waiting() const;
-  // Connections of each listener on each executor. Any thread.
+  // The number of connections of one listener on one executor.
   struct Count {
     std::string listener;
     int executor = 0;
     int64_t connections = 0;
   };
+  // Returns a count for each pair of listener and executor. May be called on any thread.
   std::vector<Count> ConnectionCounts() const;
 
  private:
   struct Client {
     std::shared_ptr<ClientConnection> connection;
     size_t listener;
-    bool counted = true;  // in quotas_; not any more while it is closed for others
+    // True while `quotas_` counts the connection. It becomes false when the connection is evicted.
+    bool counted = true;
   };
-  // Who has connected and isn't served yet.
+  // A connection that has been accepted but is not served yet.
   struct Newcomer {
     size_t listener;
     std::unique_ptr<env::Connection> stream;
     env::MonotonicTime came;
-    std::optional<env::MonotonicTime> turn;  // once it is the first of its listener
-    std::string received;                    // These bytes were read to recognize a follower.
+    // The earliest admission time that the creation rate allows. It is set when the connection becomes the
+    // first in its listener's queue.
+    std::optional<env::MonotonicTime> turn;
+    std::string received;  // The bytes that have been read to recognize a follower.
   };
-  // The connections of one executor; touched on its thread only.
+  // The connections of one executor. Only that executor may use the shard, except for the atomic counters.
   struct Shard {
     env::Executor* executor;
-    std::map<uint64_t, Client> clients;  // in the order accepted
+    std::map<uint64_t, Client> clients;  // The key is a sequence number in order of admission.
     uint64_t accepted = 0;
-    // To be served at all, for others to leave, or for their turn. In the order that they came.
+    // The connections that wait for Serve(), for a free slot or for the creation rate, in order of arrival.
     std::vector<Newcomer> waiting;
-    env::TimerId next_look = env::kNoTimer;  // whether they can be served
+    env::TimerId next_look = env::kNoTimer;  // The timer that retries the admission of `waiting`.
     env::MonotonicTime warned;
     struct OfListener {
       ListenerMetrics metrics;
       std::atomic<int64_t> connections{0};
       std::atomic<int64_t> answers_waiting{0};
     };
-    std::deque<OfListener> listeners;  // in the order of the options
+    std::deque<OfListener> listeners;  // The state of each listener, in the order of the options.
     bool serving = false;
     env::TimerId upkeep = env::kNoTimer;
     bool stopping = false;
@@ -123,9 +139,9 @@ class KafkaServer {
   ConnectionLimits Limits() const;
   void Accept(size_t listener, std::unique_ptr<env::Connection> stream);
   Shard& ShardOf(env::Executor& executor);
-  // Those who wait, as far as there is room and it is their turn.
+  // Admits as many waiting connections as the connection limits and the creation rate allow.
   void LetIn(Shard& shard);
-  // False: it has to wait. Else it is served, or refused.
+  // Returns true if the connection was admitted or refused, and false if it must keep waiting.
   bool TryLetIn(Shard& shard, Newcomer& newcomer, const ConnectionLimits& limits, env::MonotonicTime now);
   // Serves a waiting connection regardless of max.connections if it comes from a follower. Returns true if
   // the connection no longer waits.
@@ -137,14 +153,15 @@ class KafkaServer {
   void Begin(Shard& shard, Newcomer& newcomer);
   void End(Shard& shard, uint64_t number);
   void WarnOfWaiting(Shard& shard, env::MonotonicTime now);
-  // Closes what has been idle for too long and who are too many, now and from time to time.
+  // Closes idle, stalled and excess connections, and schedules its own next run.
   void LookAfter(Shard& shard);
-  // The least recently used first.
+  // Closes connections while max.connections is exceeded. It starts with the least recently used client, and
+  // closes the connections of other nodes last.
   void CloseExcess(Shard& shard);
 
   env::Env& env_;
   const KafkaServerOptions options_;
-  Services* services_ = nullptr;  // from Serve on
+  Services* services_ = nullptr;  // Null until Serve() is called.
   const Dispatcher* dispatcher_ = nullptr;
   const std::shared_ptr<MemoryBudget> client_budget_;
   const std::shared_ptr<MemoryBudget> inter_broker_budget_;

@@ -1,4 +1,4 @@
-// Which connections are served and for how long, in virtual time.
+// Tests the admission and the closing of connections, in virtual time.
 #include "broker/server/kafka_server.h"
 
 #include <gtest/gtest.h>
@@ -67,7 +67,7 @@ class KafkaServerTest : public testing::Test {
     options.connection_limits = [this] { return limits_; };
     server_ = std::make_unique<KafkaServer>(node_.env(), std::move(options));
     ASSERT_TRUE(server_->Start().ok());
-    // No handler of these tests looks at the services.
+    // The handler in these tests does not use the services.
     server_->Serve(*reinterpret_cast<Services*>(&no_services_), dispatcher_);
   }
 
@@ -97,7 +97,7 @@ class KafkaServerTest : public testing::Test {
     (void)co_await env::WriteAll(*client->stream, request);
   }
 
-  // Connected, whether it is served or not.
+  // Opens a TCP connection. The server has not necessarily admitted it when the function returns.
   Client& Connect(env::SimNode& from, uint16_t port = kClientPort) {
     Client& client = clients_.emplace_back(Client{from, nullptr, 0, false});
     env::Spawn(*from.env().executors.front(), Receive(&client, port));
@@ -120,7 +120,7 @@ class KafkaServerTest : public testing::Test {
     options.max_frame_bytes = 3 << 20;
     Start(std::move(options));
   }
-  // Sends a request. Whether it is answered within a second.
+  // Sends a request, and returns whether a response arrives within a second.
   bool IsServed(Client& client) {
     const size_t before = client.received;
     if (!client.ended) env::Spawn(*client.node.env().executors.front(), Send(&client));
@@ -128,7 +128,7 @@ class KafkaServerTest : public testing::Test {
     return client.received > before;
   }
 
-  // Whoever connected and asked while it had to wait is answered in the end.
+  // Returns the number of clients that have received a response, including clients that had to wait first.
   int64_t Served() const {
     return std::count_if(clients_.begin(), clients_.end(), [](const Client& c) { return c.received > 0; });
   }
@@ -160,7 +160,7 @@ TEST_F(KafkaServerTest, IdleConnectionsAreClosed) {
   EXPECT_TRUE(client.ended);
 }
 
-TEST_F(KafkaServerTest, NoTimeIsTooLongIfItIsNegative) {
+TEST_F(KafkaServerTest, NegativeIdleTimeoutDisablesClosing) {
   KafkaServerOptions options;
   options.max_idle_time = absl::Milliseconds(-1);
   Start(std::move(options));
@@ -170,7 +170,7 @@ TEST_F(KafkaServerTest, NoTimeIsTooLongIfItIsNegative) {
   EXPECT_TRUE(IsServed(client));
 }
 
-TEST_F(KafkaServerTest, WhoComesWhenThereIsNoRoomWaitsForIt) {
+TEST_F(KafkaServerTest, ConnectionWaitsAtMaxConnections) {
   limits_.all = 2;
   Start({});
   Client& first = Connect(one_);
@@ -183,7 +183,7 @@ TEST_F(KafkaServerTest, WhoComesWhenThereIsNoRoomWaitsForIt) {
   first.stream->Close();
   world_.RunFor(absl::Seconds(1));
   EXPECT_GT(third.received, 0u) << "it had asked already";
-  // The limit may change.
+  // The limit can change at run time.
   Client& fourth = Connect(one_);
   EXPECT_FALSE(IsServed(fourth));
   limits_.all = 3;
@@ -195,7 +195,7 @@ TEST_F(KafkaServerTest, WhoComesWhenThereIsNoRoomWaitsForIt) {
   EXPECT_TRUE(IsServed(fourth));
 }
 
-TEST_F(KafkaServerTest, AListenerHasALimitOfItsOwn) {
+TEST_F(KafkaServerTest, EnforcesPerListenerMaxConnections) {
   limits_.of_listener = {1, 5};
   Start({});
   Client& first = Connect(one_);
@@ -206,7 +206,7 @@ TEST_F(KafkaServerTest, AListenerHasALimitOfItsOwn) {
   EXPECT_TRUE(IsServed(broker));
 }
 
-TEST_F(KafkaServerTest, WhoComesTooFastWaitsForItsTurn) {
+TEST_F(KafkaServerTest, ThrottlesConnectionCreationRate) {
   limits_.creation_rate = 2;
   limits_.windows.count = 3;
   Start({});
@@ -223,7 +223,7 @@ TEST_F(KafkaServerTest, WhoComesTooFastWaitsForItsTurn) {
   EXPECT_EQ(Served(), 30);
 }
 
-TEST_F(KafkaServerTest, WhoHasWaitedForLongMakesRoom) {
+TEST_F(KafkaServerTest, DropsThrottledConnectionsAfterLongWait) {
   limits_.creation_rate = 1;
   limits_.windows.count = 1;
   Start({});
@@ -235,7 +235,7 @@ TEST_F(KafkaServerTest, WhoHasWaitedForLongMakesRoom) {
   EXPECT_GT(clients_.back().received, 0) << "behind 85 others it would have waited for a minute";
 }
 
-TEST_F(KafkaServerTest, AListenerHasARateOfItsOwn) {
+TEST_F(KafkaServerTest, EnforcesPerListenerCreationRate) {
   limits_.creation_rate_of_listener = {1000, 1};
   limits_.windows.count = 2;
   Start({});
@@ -247,7 +247,7 @@ TEST_F(KafkaServerTest, AListenerHasARateOfItsOwn) {
   EXPECT_EQ(Served(), 13);
 }
 
-TEST_F(KafkaServerTest, AnAddressHasSoManyConnections) {
+TEST_F(KafkaServerTest, EnforcesMaxConnectionsPerIp) {
   limits_.per_address = 1;
   limits_.per_address_overrides[env::AddressBytes("10.0.0.2")] = 2;
   Start({});
@@ -263,7 +263,7 @@ TEST_F(KafkaServerTest, AnAddressHasSoManyConnections) {
   EXPECT_TRUE(IsServed(Connect(one_)));
 }
 
-TEST_F(KafkaServerTest, ClientsLeaveForOtherBrokers) {
+TEST_F(KafkaServerTest, InterBrokerConnectionEvictsClient) {
   limits_.all = 3;
   Start({});
   Client& busy = Connect(one_);

@@ -1,4 +1,5 @@
-// KIP-951: an answer that refuses because somebody else leads says who does and where that is to be reached.
+// Helps to build the leader hints of KIP-951. A response that rejects a request because the leader has
+// changed includes the new leader's id and endpoint, which saves the client a Metadata request.
 #pragma once
 
 #include <algorithm>
@@ -13,8 +14,9 @@
 
 namespace dohle::server {
 
-// Of Fetch and Produce answers alike: adds where `leader` is to be reached from `listener`, once; nothing if
-// it is unknown or fenced.
+// Appends the endpoint that `leader` advertises for `listener` to `endpoints`, which belongs to a Fetch or
+// Produce response. Does nothing if the broker is already in the list, is unknown or fenced, or lacks that
+// listener.
 template <typename NodeEndpoint>
 void AddNodeEndpoint(const metadata::MetadataImage& image, std::string_view listener, NodeId leader,
                      std::vector<NodeEndpoint>* endpoints) {

@@ -1,4 +1,4 @@
-// Every bound that protects the server from its clients, in one place (architecture, decision 12).
+// The limits that protect the server from its clients (architecture, decision 12).
 #pragma once
 
 #include <cstddef>
@@ -8,34 +8,36 @@
 
 namespace dohle::server {
 
-// Requests of one connection that are being served or whose answers wait to be written. Past that the
-// connection is not read from.
+// The maximum number of requests of one connection that are in progress or have an unsent response. The
+// server stops reading from a connection that has reached this limit.
 inline constexpr size_t kMostExchangesPerConnection = 128;
 
-// Connections of one listener that wait on one event loop: for others to leave (max.connections), or for
-// their turn (max.connection.creation.rate). Who comes after them is refused.
+// The maximum number of connections of one listener that may wait on one event loop, either for a free slot
+// (max.connections) or for the creation rate (max.connection.creation.rate). Beyond this limit, the server
+// closes the oldest waiting connection in the first case, and the newest in the second case.
 inline constexpr size_t kMostWaitingConnections = 128;
 
-// For how long at most a connection waits until it is the first of those that came too fast. By then clients
-// have given up, as a rule, and come again: turns of theirs would be wasted for as long as a rush lasts.
+// A throttled connection is closed if it has not reached the front of its queue after this time. Its client
+// has usually timed out and reconnected by then, so admitting it would waste quota during a connection storm.
 inline constexpr absl::Duration kLongestWaitForTurn = absl::Seconds(10);
 
-// How long a connection may keep its event loop to itself while it has more and more to read, in µs.
+// How long a connection with a continuous stream of requests may occupy its event loop, in microseconds.
 inline constexpr int64_t kLongestTurnUs = 1000;
 
-// What one read takes in at most before frames are cut out of it. Larger frames are read straight into their
-// buffer.
+// The maximum size of a read that is then split into frames. The remainder of a larger frame is read directly
+// into the frame's buffer.
 inline constexpr size_t kReadChunkBytes = 16 * 1024;
 
-// Pieces that one gathered write takes at most.
+// The maximum number of buffers in one gathered write.
 inline constexpr size_t kMostPiecesPerWrite = 64;
 
-// Records that are fewer bytes are copied into that write rather than sent from their file: up to so many in
-// all, which a connection keeps while its client doesn't read.
+// File ranges up to kMostCopiedSliceBytes are copied into the gathered write instead of being sent with
+// sendfile. One batch of responses copies at most kMostCopiedBytes, because the connection keeps the copies
+// until the client reads them.
 inline constexpr uint64_t kMostCopiedSliceBytes = 32 * 1024;
 inline constexpr uint64_t kMostCopiedBytes = 64 * 1024;
 
-// Reserved at once for an answer; longer ones grow.
+// The maximum initial capacity of the buffer for a Fetch response. The buffer grows if necessary.
 inline constexpr size_t kMostReservedAnswerBytes = 16 * 1024;
 
 // The default memory budget of the clients of a broker (queued.max.request.bytes). A separate inter-broker
@@ -52,10 +54,10 @@ inline constexpr size_t kMemoryAllowanceBytes = 4 * 1024;
 // A connection that holds more memory than this is not read from until its earlier requests are answered.
 inline constexpr size_t kMaxConnectionMemoryBytes = size_t{16} << 20;
 
-// This estimates the memory of the coroutines and the bookkeeping of one request.
+// An estimate of the memory for the coroutines and the bookkeeping of one request.
 inline constexpr size_t kRequestOverheadBytes = 1536;
 
-// These are the boundaries of the size classes of MemoryBudget. Producers send at most 1 MiB by default.
+// The boundaries of the size classes of MemoryBudget. Producers send at most 1 MiB by default.
 inline constexpr size_t kMaxSmallRequestBytes = 256 * 1024;
 inline constexpr size_t kMaxMediumRequestBytes = size_t{2} << 20;
 
@@ -95,7 +97,7 @@ inline constexpr int64_t kMaxFetchSessionBytes = int64_t{32} << 20;
 inline constexpr int64_t kMaxConsumerFetchSessionsBytes = int64_t{64} << 20;
 inline constexpr int64_t kMaxFetchSessionsBytes = int64_t{96} << 20;
 
-// Client software names and versions kept for the metrics and logs are cut to this length.
+// The client software name and version are truncated to this length before the connection stores them.
 inline constexpr size_t kMostClientSoftwareChars = 100;
 
 }  // namespace dohle::server

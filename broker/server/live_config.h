@@ -1,5 +1,7 @@
-// The broker's configuration as it is now: what it started with, and over it what was set dynamically for all
-// brokers and for this one (KIP-226). A metadata publisher; reading is for any thread.
+// Maintains the broker's current configuration. It consists of the static configuration, overridden by the
+// dynamic cluster-wide and per-broker settings (KIP-226).
+//
+// The class is a metadata publisher. The accessors may be called on any thread.
 #pragma once
 
 #include <atomic>
@@ -16,10 +18,12 @@ class LiveConfig : public metadata::MetadataPublisher {
  public:
   explicit LiveConfig(LoadedConfig started_with);
 
-  // Never null. What can't change at run time is in it as it was at the start.
+  // Returns the current configuration, which is never null. Settings that cannot change at run time keep
+  // their values from startup.
   std::shared_ptr<const LoadedConfig> Current() const { return current_.Current(); }
+  // Returns the static configuration with which the broker started.
   const LoadedConfig& started_with() const { return *started_with_; }
-  // Changes of the metadata that couldn't be taken over.
+  // Returns the number of metadata updates whose dynamic settings conflicted and could not be fully applied.
   int64_t errors() const { return errors_; }
   // Returns the number of stored values that this node cannot use.
   int64_t invalid_settings() const { return monitor_.invalid_settings(); }

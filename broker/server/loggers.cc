@@ -18,7 +18,7 @@ struct NamedLevel {
   log::Level level;
 };
 
-// The first name of a level is the one that it is described by.
+// If several names map to one level, DescribeConfigs reports the first of them.
 constexpr NamedLevel kLevels[] = {{"DEBUG", log::Level::kDebug},  {"INFO", log::Level::kInfo},
                                   {"WARN", log::Level::kWarning}, {"ERROR", log::Level::kError},
                                   {"FATAL", log::Level::kError},  {"TRACE", log::Level::kDebug}};

@@ -1,5 +1,7 @@
-// The loggers as BROKER_LOGGER resources see them (KIP-412). There is one, "root"; levels are Log4j's, and
-// the log's own four stand for them. Any thread.
+// Exposes the log level as a BROKER_LOGGER configuration resource (KIP-412). Dohle has a single logger, named
+// "root". Clients use Log4j's level names, of which TRACE maps to DEBUG and FATAL maps to ERROR.
+//
+// The functions may be called on any thread.
 #pragma once
 
 #include <span>
@@ -8,13 +10,13 @@
 
 namespace dohle::server {
 
-// Name to level, for DescribeConfigs.
+// Returns a map from each logger's name to its current level, for DescribeConfigs.
 ConfigMap LoggerLevels();
 
-// Whether `changes` may be made, with Kafka's messages (LoggingController).
+// Validates `changes`. The error messages are those of Apache Kafka's LoggingController.
 ConfigError CheckLoggerChanges(std::span<const ConfigChange> changes);
 
-// Precondition: CheckLoggerChanges found nothing.
+// Applies `changes`, which must have passed CheckLoggerChanges().
 void ChangeLoggers(std::span<const ConfigChange> changes);
 
 }  // namespace dohle::server

@@ -14,7 +14,7 @@ std::vector<ConfigChange> One(std::string name, AlterOp op, std::string value) {
 }
 
 // The messages are those of Kafka's LoggingController.
-TEST(LoggersTest, RefusesWhatKafkaRefuses) {
+TEST(LoggersTest, RejectsInvalidChangesLikeKafka) {
   EXPECT_EQ(CheckLoggerChanges(One("org.x", AlterOp::kSet, "INFO")).message, "Logger org.x does not exist!");
   EXPECT_EQ(CheckLoggerChanges(One("root", AlterOp::kSet, "LOUD")).code, ConfigErrorCode::kInvalidConfig);
   EXPECT_EQ(CheckLoggerChanges(One("root", AlterOp::kDelete, "")).code, ConfigErrorCode::kInvalidRequest);

@@ -57,7 +57,7 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
     int64_t* address_waiting_bytes_ = nullptr;
     uint64_t id_ = 0;
     std::optional<env::MonotonicTime> asked_at_;
-    int64_t missing_bytes_ = 0;  // This is a part of the member's key while it waits.
+    int64_t missing_bytes_ = 0;  // A part of the member's key in `waiters` while it waits.
   };
 
   // `max_request_bytes` is the size of the largest request that must be able to complete.
@@ -107,7 +107,7 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   };
   struct Address {
     std::atomic<int64_t> bytes{0};
-    int64_t waiting_bytes = 0;  // This is the sum of `held_bytes` of the address's waiters.
+    int64_t waiting_bytes = 0;  // The sum of `held_bytes` of the address's waiters.
     int64_t members = 0;
   };
 

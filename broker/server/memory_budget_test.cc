@@ -25,8 +25,8 @@ class MemoryBudgetTest : public testing::Test {
       account.OnReclaim([this](bool urgent) { reclaims.push_back(urgent); });
     }
     MemoryAccount account;
-    std::vector<bool> results;   // These are the results of ChargeForRequest().
-    std::vector<bool> reclaims;  // These are the arguments of the requests to free memory.
+    std::vector<bool> results;   // The results of ChargeForRequest().
+    std::vector<bool> reclaims;  // The `urgent` argument of each request to free memory.
   };
 
   ~MemoryBudgetTest() override { node_.Crash(env::SimNode::Death::kProcess); }

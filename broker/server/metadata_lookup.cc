@@ -12,7 +12,7 @@ using kafka::ErrorCode;
 ErrorCode MissingFrom(const Services& services, const metadata::TopicImage& topic, PartitionIndex partition) {
   const metadata::PartitionRegistration* registration = topic.Partition(partition);
   if (registration == nullptr) return ErrorCode::kUnknownTopicOrPartition;
-  // The metadata says that it is here, but it isn't: its log directory is offline.
+  // The replica is assigned to this broker but is not open, so its log directory is offline.
   if (registration->HasReplica(services.node_id)) return ErrorCode::kKafkaStorageError;
   return ErrorCode::kNotLeaderOrFollower;
 }

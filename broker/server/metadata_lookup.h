@@ -1,4 +1,4 @@
-// Small questions about the metadata that several handlers ask.
+// Metadata queries that several request handlers share. The functions may be called on any thread.
 #pragma once
 
 #include <cstdint>
@@ -14,39 +14,43 @@ namespace dohle::server {
 
 struct Services;
 
-// Why there is no replica of this partition here: unknown to the cluster, led elsewhere, or on a disk that
-// failed.
+// Returns the error for a partition of which this broker has no replica open:
+//  - UNKNOWN_TOPIC_OR_PARTITION if the partition does not exist, or UNKNOWN_TOPIC_ID for an unknown topic id,
+//  - KAFKA_STORAGE_ERROR if it is assigned to this broker, which implies that its log directory is offline,
+//  - NOT_LEADER_OR_FOLLOWER otherwise.
 kafka::ErrorCode MissingPartitionError(const Services& services, std::string_view topic,
                                        PartitionIndex partition);
 kafka::ErrorCode MissingPartitionError(const Services& services, const TopicId& topic,
                                        PartitionIndex partition);
 
-// The answer to a failed epoch check (KIP-320).
+// Returns the Kafka error code for the result of a leader epoch check (KIP-320).
 kafka::ErrorCode EpochError(replica::FetchProblem problem);
 
-// Topics that the broker itself writes.
+// Returns whether `topic` is one of Kafka's three internal topics, which the coordinators write.
 bool IsInternalTopic(std::string_view topic);
 inline constexpr std::string_view kConsumerOffsetsTopic = "__consumer_offsets";
 inline constexpr std::string_view kTransactionStateTopic = "__transaction_state";
 inline constexpr std::string_view kShareGroupStateTopic = "__share_group_state";
 
-// Everything that is permitted where nothing is authorised: bit n stands for AclOperation n.
+// The authorized operations that responses report. Dohle has no authorizer, so every operation that applies
+// to the resource type is allowed. Bit n represents the AclOperation with code n.
 inline constexpr int32_t kAllTopicOperations = 3576;
 inline constexpr int32_t kAllClusterOperations = 8096;
 inline constexpr int32_t kAllGroupOperations = 3400;
 
-// Where clients of `listener` reach a broker; null if it isn't to be reached there.
+// Returns the endpoint that `broker` advertises for `listener`, or null if the broker lacks that listener.
 const metadata::ListenerEndpoint* EndpointFor(const metadata::BrokerRegistration& broker,
                                               std::string_view listener);
 
-// The replicas of a partition that clients of `listener` can't use: on brokers that are unknown, fenced or
-// not to be reached there, and in directories that are lost.
+// Returns the ids of the replicas that clients of `listener` cannot use. A replica is offline if its broker
+// is unknown, is fenced or lacks the listener, or if its log directory is offline.
 std::vector<int32_t> OfflineReplicas(const metadata::MetadataImage& image,
                                      const metadata::PartitionRegistration& partition,
                                      std::string_view listener);
 
-// Which broker clients are told to be the controller: any live one does, as each hands on what is the active
-// controller's. Best the active controller itself, else the broker that is asked. kNoNode if none is there.
+// Returns the broker id that responses report to clients as the controller. Any unfenced broker with
+// `listener` is suitable, because every broker forwards requests to the active controller. The function
+// prefers the active controller itself, and then this broker. It returns kNoNode if no broker is suitable.
 NodeId ControllerForClients(const Services& services, const metadata::MetadataImage& image,
                             std::string_view listener);
 

@@ -1,4 +1,5 @@
-// Under which epoch this broker is registered, for everything that must say so. Any thread.
+// Holds the epoch of this broker's current registration, for the components that send it in their requests.
+// This class is thread-safe.
 #pragma once
 
 #include <atomic>
@@ -10,7 +11,8 @@ namespace dohle::server {
 
 class OwnBrokerEpoch {
  public:
-  BrokerEpoch Get() const { return BrokerEpoch(epoch_.load()); }  // -1: not registered yet
+  // Returns the broker epoch, or -1 if the broker has not registered yet.
+  BrokerEpoch Get() const { return BrokerEpoch(epoch_.load()); }
   void Set(BrokerEpoch epoch) { epoch_.store(epoch.value()); }
 
  private:

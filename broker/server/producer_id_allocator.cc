@@ -9,7 +9,7 @@
 namespace dohle::server {
 namespace {
 
-// Producers ask again by themselves.
+// The timeout can be short, because producers retry.
 constexpr absl::Duration kPatience = absl::Seconds(5);
 
 }  // namespace
@@ -26,8 +26,8 @@ env::Task<Status> ProducerIdAllocator::FetchBlock() {
                          kafka::Name(static_cast<kafka::ErrorCode>(block.error_code)));
   }
   env::LaneGuard in_lane = co_await lane_.Enter();
-  // Two that found the block empty fetch one each; ids of the one that loses are never used, which is
-  // allowed.
+  // Concurrent callers may each fetch a block. The later block replaces the earlier one, whose remaining ids
+  // are never used. That is harmless, because ids only need to be unique.
   next_ = block.producer_id_start;
   end_ = block.producer_id_start + block.producer_id_len;
   co_return OkStatus();

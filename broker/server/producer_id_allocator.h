@@ -1,4 +1,6 @@
-// Producer ids out of blocks that the controller hands to this broker (KIP-730). Any thread.
+// Allocates producer ids from blocks that this broker requests from the active controller (KIP-730).
+//
+// This class is thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -15,12 +17,13 @@ class OwnBrokerEpoch;
 
 class ProducerIdAllocator {
  public:
-  // Both outlive the allocator. Ids can't be had before this broker is registered.
+  // `broker_epoch` and `controller` must outlive this object. Allocation fails until the broker is
+  // registered.
   ProducerIdAllocator(NodeId node_id, const OwnBrokerEpoch& broker_epoch, ControllerChannel& controller)
       : node_id_(node_id), broker_epoch_(broker_epoch), controller_(controller) {}
 
-  // An id that no other producer of the cluster has or will have. kUnavailable: none can be had now, try
-  // again.
+  // Returns an id that is unique in the cluster. If a new block is needed, the function returns kUnavailable
+  // when the controller refuses it, or the error of ControllerChannel::Call(). The caller may retry.
   env::Task<StatusOr<ProducerId>> Next();
 
  private:
@@ -29,7 +32,7 @@ class ProducerIdAllocator {
   const NodeId node_id_;
   const OwnBrokerEpoch& broker_epoch_;
   ControllerChannel& controller_;
-  env::Lane lane_;  // guards what is left of the block
+  env::Lane lane_;  // The lane guards the unused range of the current block, [next_, end_).
   int64_t next_ = 0;
   int64_t end_ = 0;
 };

@@ -22,7 +22,7 @@ class ReadReplicaTest : public ::testing::Test {
   metadata::ClusterImage cluster_;
 };
 
-TEST_F(ReadReplicaTest, TheFurthestOneInTheRack) {
+TEST_F(ReadReplicaTest, ChoosesHighestLogEndOffsetInRack) {
   Add(1, "a");
   Add(2, "b");
   Add(3, "b");
@@ -38,13 +38,13 @@ TEST_F(ReadReplicaTest, TheFurthestOneInTheRack) {
   EXPECT_EQ(Choose("b", {}), kNoNode);
 }
 
-TEST_F(ReadReplicaTest, TheLeaderBeforeOthersOfItsRack) {
+TEST_F(ReadReplicaTest, PrefersLeaderInSameRack) {
   Add(1, "a");
   Add(2, "a");
   EXPECT_EQ(Choose("a", {{NodeId(1), Offset(5), 0}, {NodeId(2), Offset(9), 0}}), NodeId(1));
 }
 
-TEST_F(ReadReplicaTest, OfEquallyFarTheLessLate) {
+TEST_F(ReadReplicaTest, BreaksTiesByLastCaughtUpTime) {
   Add(1, std::nullopt);
   Add(2, "a");
   Add(3, "a");

@@ -29,17 +29,20 @@ constexpr absl::Duration kRegisterInterval = absl::Milliseconds(500);
 constexpr absl::Duration kSayInterval = absl::Seconds(10);
 constexpr absl::Duration kRegisterPatience = absl::Seconds(5);
 constexpr absl::Duration kAssignPatience = absl::Seconds(2);
-// A stop waits for the heartbeat that is under way.
+// The timeout of one heartbeat attempt. It is short, because Stop() waits for the heartbeat in flight.
 constexpr absl::Duration kLongestSilence = absl::Seconds(3);
 constexpr absl::Duration kLeaveInterval = absl::Milliseconds(10);
-// Without any answer; and in all, while the controller finds new leaders.
+// The timeout of a controlled shutdown if no controller responds.
 constexpr absl::Duration kMostLeaveTime = absl::Seconds(1);
+// The total timeout of a controlled shutdown, during which the controller elects new leaders.
 constexpr absl::Duration kMostHandOverTime = absl::Seconds(10);
-constexpr int16_t kDirectoryAssignment = 17;  // metadata.version 3.7-IV2
-constexpr int16_t kCordoning = 30;            // metadata.version 4.3-IV0
-constexpr size_t kMostAssignments = 2250;     // in one request, as Kafka
+constexpr int16_t kDirectoryAssignment = 17;  // The feature level of metadata.version 3.7-IV2.
+constexpr int16_t kCordoning = 30;            // The feature level of metadata.version 4.3-IV0.
+constexpr size_t kMostAssignments = 2250;     // The limit for one request, as in Apache Kafka.
 
-// kResourceExhausted: it may pass by itself; kAborted: the controller knows of no such registration.
+// Converts the controller's error code to a status. kResourceExhausted marks a transient error, kAborted
+// means that the controller does not recognize the registration, and kFailedPrecondition marks a permanent
+// error.
 Status Refused(std::string_view what, int16_t code) {
   const auto error = static_cast<kafka::ErrorCode>(code);
   StatusCode kind = StatusCode::kFailedPrecondition;
@@ -113,7 +116,8 @@ env::Task<Status> Registration::RegisterOnce() {
   if (options_.rack) request.rack = *options_.rack;
   request.log_dirs = options_.log_dirs;
   std::sort(request.log_dirs.begin(), request.log_dirs.end());
-  // Registered once, this process has lost nothing since.
+  // If this process has registered before, it has lost no data since then. Sending its own epoch prevents the
+  // controller from treating the new registration as an unclean restart.
   const BrokerEpoch own = epoch_.Get();
   request.previous_broker_epoch =
       own > BrokerEpoch(-1) ? own.value() : options_.previous_broker_epoch.value();
@@ -138,7 +142,8 @@ env::Task<Status> Registration::Register() {
       registered = problem.ok();
     }
     if (registered) {
-      // Who hasn't read its own registration stays fenced: its epoch is where that stands in the log.
+      // The controller keeps the broker fenced until it has applied its own registration record. The broker
+      // epoch is the offset of that record.
       if (log_.applied_offset().value() < epoch_.Get().value())
         co_await controller_.WaitForChange(kRetryInterval);
       const StatusOr<Heard> heard = co_await Beat(/*want_shut_down=*/false, kRegisterPatience);
@@ -171,7 +176,7 @@ env::Task<void> Registration::KeepBeating() {
   const auto ended = ended_;
   absl::Duration pause = options_.heartbeat_interval;
   while (!stopped_) {
-    // Another controller hears of this broker at once.
+    // The wait ends early on a leader change, so that a new active controller gets a heartbeat immediately.
     co_await controller_.WaitForChange(pause);
     if (!stopped_) pause = co_await BeatOrRegister();
   }
@@ -179,7 +184,8 @@ env::Task<void> Registration::KeepBeating() {
 }
 
 env::Task<absl::Duration> Registration::BeatOrRegister() {
-  // First: what fails next is to be known by its directory.
+  // Assignments are sent first. If the heartbeat reports a failed directory, the controller must already know
+  // which replicas it holds.
   co_await AssignDirectories(kAssignPatience);
   if (stopped_) co_return absl::ZeroDuration();
   const StatusOr<Heard> heard = co_await Beat(/*want_shut_down=*/false, options_.heartbeat_interval);
@@ -188,7 +194,8 @@ env::Task<absl::Duration> Registration::BeatOrRegister() {
     if (!heard->fenced && fenced_) log::Info("server", "this broker is unfenced again");
     fenced_ = heard->fenced;
     if (!stopped_ && LacksDirectories()) co_await RegisterAgain();
-    // The metadata has gone on meanwhile, and another broker waits to hear that this one knows.
+    // More metadata was applied during the heartbeat, and a broker in controlled shutdown is waiting for this
+    // broker to report the new offset.
     if (told_offset_ < log_.applied_offset() && AnotherLeaves(*log_.cache().Current(), options_.node_id))
       co_return kLeaveInterval;
     co_return fenced_ ? kRegisterInterval : options_.heartbeat_interval;
@@ -204,7 +211,8 @@ env::Task<void> Registration::RegisterAgain() {
   if (!registered.ok()) log::Warning("server", "{}", Message(registered));
 }
 
-// As Apache's BrokerRegistrationTracker: without them the controller takes no failure of a directory for one.
+// This follows Apache Kafka's BrokerRegistrationTracker. The controller ignores the failure of a directory
+// that is not part of the registration.
 bool Registration::LacksDirectories() const {
   const metadata::ImagePtr image = log_.cache().Current();
   if (image->features.metadata_version() < kDirectoryAssignment) return false;
@@ -216,8 +224,8 @@ env::Task<void> Registration::AssignDirectories(absl::Duration patience) {
   if (options_.replicas == nullptr) co_return;
   const metadata::ImagePtr image = log_.cache().Current();
   if (image->features.metadata_version() < kDirectoryAssignment) co_return;
-  // With one directory the controller assigns new replicas by itself. What was there before may be known by a
-  // directory that is lost.
+  // If the broker has only one directory, the controller assigns new replicas to it. Existing replicas must
+  // be checked once, because they may still be assigned to a directory that was lost.
   if (options_.log_dirs.size() == 1 && directories_known_) co_return;
   kafka::AssignReplicasToDirsRequest request;
   request.broker_id = options_.node_id.value();
@@ -247,10 +255,10 @@ env::Task<void> Registration::AssignDirectories(absl::Duration patience) {
   }
 }
 
-// What isn't agreed on in time is no harm: the next registration finds the broker gone.
+// A timeout is harmless here, because the next registration shows the controller that this process has ended.
 env::Task<void> Registration::Leave() {
-  // A directory that is lost while the broker is away is to be known as the one that holds what was made
-  // last.
+  // A directory may be lost while the broker is down, so the controller must know where the most recently
+  // created replicas are.
   co_await AssignDirectories(kMostLeaveTime);
   if (!options_.controlled_shutdown) co_return;
   const env::MonotonicTime give_up = env_.clock.Now() + kMostHandOverTime;

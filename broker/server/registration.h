@@ -1,7 +1,8 @@
-// This broker's registration with the active controller and the heartbeats that keep it (KIP-631), through
-// the controller's changes.
+// Registers this broker with the active controller and keeps the registration alive with heartbeats
+// (KIP-631). Both continue across changes of the active controller.
 //
-// Heartbeats run on the first executor. Stop them before this is destroyed.
+// This class is not thread-safe. The heartbeats run on the environment's first executor, and they must be
+// stopped before the object is destroyed.
 #pragma once
 
 #include <atomic>
@@ -37,37 +38,44 @@ struct RegistrationOptions {
   std::optional<std::string> rack;
   std::vector<metadata::ListenerEndpoint> endpoints;
   std::vector<DirectoryId> log_dirs;
-  BrokerEpoch previous_broker_epoch{-1};  // of the last clean shutdown
-  Uuid incarnation_id;                    // to go on under; zero: a fresh one
+  BrokerEpoch previous_broker_epoch{-1};  // The broker epoch at the last clean shutdown, or -1.
+  // The incarnation id with which to register. If it is zero, a random id is generated.
+  Uuid incarnation_id;
   absl::Duration heartbeat_interval = absl::Seconds(2);
-  // For how long a registration may be refused for what passes (another broker of that id was there just
-  // now): initial.broker.registration.timeout.ms.
+  // How long Register() retries after transient rejections, for example while the session of a previous
+  // process with the same id is still valid. This is initial.broker.registration.timeout.ms.
   absl::Duration registration_timeout = absl::Seconds(60);
   // If this is false, Stop() does not ask the controller to move the leaders (controlled.shutdown.enable).
   bool controlled_shutdown = true;
-  // Those that take no new replicas (cordoned.log.dirs, KIP-1066), as of now. Null: none ever.
+  // Returns the log directories that currently accept no new replicas (cordoned.log.dirs, KIP-1066). If the
+  // function is empty, no directory is cordoned.
   std::function<std::vector<DirectoryId>()> cordoned_log_dirs;
-  // Called with each registration, once its epoch is known. May be null.
+  // Called after each successful registration, when the new broker epoch has been stored. May be empty.
   std::function<void()> on_registered;
-  // May be null (tests): the replicas, for what the controller is told of log directories.
+  // The source of the offline directories and the replica-to-directory assignments that are reported to the
+  // controller (KIP-858). May be null in tests.
   const replica::ReplicaSet* replicas = nullptr;
 };
 
 class Registration {
  public:
-  // The references outlive it. `epoch` is told the epoch of each registration.
+  // The broker epoch of each registration is stored in `epoch`. All references must outlive this object.
   Registration(RegistrationOptions options, OwnBrokerEpoch& epoch, ControllerChannel& controller,
                const metadata::MetadataLog& log, env::Env& env);
   ~Registration();
 
-  // Registers and returns when the broker is unfenced: leaders are elected by then. Waits for a controller
-  // for as long as it takes, and says so. kCancelled: stopped; else why it was refused.
+  // Registers the broker and returns when the controller has unfenced it, at which point the resulting leader
+  // elections have taken place. While no controller is available, the function waits indefinitely and logs a
+  // warning periodically. Returns kCancelled if Stop() is called, or another error if the controller rejects
+  // the registration.
   env::Task<Status> Register();
 
-  // Heartbeats until Stop, and another registration whenever the controller knows of none.
+  // Sends heartbeats in the background until Stop() is called. If the controller no longer recognizes the
+  // registration, the broker registers again.
   void StartHeartbeats();
-  // Tells the controller that this broker leaves (controlled shutdown, KIP-631) and waits until it may, for
-  // some seconds at most, and for one if no controller answers. Then no heartbeats any more.
+  // Stops the heartbeats and performs a controlled shutdown (KIP-631), if that is enabled and the heartbeats
+  // were started. The function waits about ten seconds at most for the controller's permission, and gives up
+  // after one second if no controller responds.
   env::Task<void> Stop();
 
   const Uuid& incarnation_id() const { return incarnation_id_; }
@@ -79,14 +87,16 @@ class Registration {
   };
   env::Task<Status> RegisterOnce();
   env::Task<void> RegisterAgain();
-  // Whether the metadata keeps log directories since a metadata.version that is newer than the registration.
+  // Returns whether the broker must register again to report its log directories. This happens when
+  // metadata.version is upgraded to a level that stores them.
   bool LacksDirectories() const;
   env::Task<StatusOr<Heard>> Beat(bool want_shut_down, absl::Duration patience);
-  // Where replicas lie that the metadata knows of no directory for (KIP-858).
+  // Reports the directory of each replica whose directory is missing or wrong in the metadata (KIP-858).
   env::Task<void> AssignDirectories(absl::Duration patience);
+  // Performs the controlled shutdown.
   env::Task<void> Leave();
   env::Task<void> KeepBeating();
-  // One turn; how long to wait for the next.
+  // Sends one heartbeat, registers again if necessary, and returns the delay before the next heartbeat.
   env::Task<absl::Duration> BeatOrRegister();
 
   const RegistrationOptions options_;
@@ -95,11 +105,11 @@ class Registration {
   ControllerChannel& controller_;
   const metadata::MetadataLog& log_;
   env::Env& env_;
-  bool fenced_ = false;             // as of the last heartbeat
-  Offset told_offset_{-1};          // of the metadata, likewise
-  bool directories_known_ = false;  // the metadata has every replica where it is
+  bool fenced_ = false;             // Whether the last heartbeat response reported the broker as fenced.
+  Offset told_offset_{-1};          // The metadata offset that the last heartbeat reported.
+  bool directories_known_ = false;  // True if the metadata had the correct directory for every replica.
   std::atomic<bool> stopped_{false};
-  std::shared_ptr<env::OneShot<bool>> ended_;  // of the heartbeats
+  std::shared_ptr<env::OneShot<bool>> ended_;  // Set when the heartbeat loop has ended.
 };
 
 }  // namespace dohle::server

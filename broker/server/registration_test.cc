@@ -1,4 +1,4 @@
-// When a broker registers, as its controller sees it.
+// Tests the registration requests that a broker sends to a fake controller.
 #include "broker/server/registration.h"
 
 #include <gtest/gtest.h>
@@ -66,7 +66,7 @@ class RegistrationTest : public testing::Test {
     *registered = co_await registration->Register();
     registration->StartHeartbeats();
   }
-  // The metadata knows this broker by these directories.
+  // Publishes an image in which this broker is registered with `directories`.
   void Publish(int16_t metadata_version, std::vector<DirectoryId> directories) {
     auto image = std::make_shared<metadata::MetadataImage>();
     image->features.finalized[std::string(metadata::kMetadataVersion)] = metadata_version;
@@ -91,12 +91,12 @@ class RegistrationTest : public testing::Test {
   OwnBrokerEpoch epoch_;
   ControllerChannel channel_;
   std::unique_ptr<Registration> registration_;
-  std::vector<std::vector<DirectoryId>> told_;  // by each registration
+  std::vector<std::vector<DirectoryId>> told_;  // The log directories in each registration request.
   int heartbeats_ = 0;
 };
 
-// Below metadata.version 3.7-IV2 the metadata has no place for them.
-TEST_F(RegistrationTest, DirectoriesAreToldAgainOnceTheMetadataKeepsThem) {
+// Registration records cannot store log directories below metadata.version 3.7-IV2.
+TEST_F(RegistrationTest, RegistersDirectoriesAgainAfterMetadataVersionUpgrade) {
   Publish(16, {});
   Status registered = MakeStatus(StatusCode::kUnknown, "under way");
   env::Spawn(*node_.env().executors.front(), Begin(&channel_, registration_.get(), &registered));

@@ -1,4 +1,5 @@
-// What the replicas need of the rest of the broker to be replicated.
+// Builds the ReplicationContext, through which partitions access the cluster metadata, the replication
+// settings and the ISR metrics.
 #pragma once
 
 #include "broker/metadata/publisher.h"
@@ -12,7 +13,8 @@ namespace dohle::server {
 struct BrokerConfig;
 struct ServerMetrics;
 
-// All outlive the context, and `isr_updates` (null: the ISRs change by the metadata only) too.
+// Partitions propose ISR changes through `isr_updates`. If it is null, an ISR changes only through metadata
+// updates. All arguments must outlive the returned context.
 replica::ReplicationContext MakeReplicationContext(env::Env& env, const BrokerConfig& config,
                                                    const metadata::MetadataCache& metadata,
                                                    const ServerMetrics& metrics,

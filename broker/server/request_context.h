@@ -1,6 +1,8 @@
-// What a handler knows of the request besides its body, and the few things it may say of its answer.
+// RequestContext gives a handler the header fields, the connection and the services of a request. The handler
+// also uses it to control how the response is sent.
 //
-// Lives from the first byte of the request until its answer is encoded; belongs to the connection's thread.
+// A context exists from the arrival of the request until its response has been encoded. It is not
+// thread-safe, and must be used on the executor of its connection.
 #pragma once
 
 #include <cstdint>
@@ -24,15 +26,16 @@ class Frame;
 class MemoryAccount;
 struct Services;
 
-// What stays the same over the life of a connection, but for the software name, which ApiVersions brings.
-// Belongs to the connection's thread.
+// The state that all requests of a connection share. It must be used on the connection's executor.
 struct ConnectionInfo {
-  std::string client_host;     // the peer's address without its port
-  std::string client_address;  // "/127.0.0.1": the same as Java prints it, in descriptions of members
-  std::string listener_name;   // that it came in on
+  std::string client_host;  // The peer's IP address, without the port.
+  // The same address in Java's format ("/127.0.0.1"), which descriptions of group members use.
+  std::string client_address;
+  std::string listener_name;  // The listener that accepted the connection.
+  // The client's software name and version, which an ApiVersions request sets (KIP-511).
   std::string software_name;
   std::string software_version;
-  std::function<void()> on_end;     // if set, called once when the connection has ended
+  std::function<void()> on_end;     // If set, it is called once when the connection has ended.
   bool closed = false;              // A handler must not start a long poll once this is true.
   MemoryAccount* memory = nullptr;  // Requests charge their memory here. It is null in tests of handlers.
   // Moves the connection to the resources that are reserved for other nodes. It is empty once that has
@@ -44,7 +47,8 @@ class RequestContext {
  public:
   RequestContext(Services& all_services, ConnectionInfo& info, std::span<char> frame, env::MonotonicTime now)
       : services(all_services), connection(info), received_at(now), frame_(frame) {}
-  // The same with a frame that a handler may free. It outlives the context, and stays where it is.
+  // Like the constructor above, but FreeFrame() can release `frame`. The frame must outlive the context, and
+  // must not be moved.
   RequestContext(Services& all_services, ConnectionInfo& info, Frame& frame, env::MonotonicTime now);
   RequestContext(const RequestContext&) = delete;
   RequestContext& operator=(const RequestContext&) = delete;
@@ -55,36 +59,39 @@ class RequestContext {
   const env::MonotonicTime received_at;
   int16_t api_version = 0;
   int32_t correlation_id = 0;
-  std::string_view client_id;              // "" if the client sent none
-  const Dispatcher* dispatcher = nullptr;  // that serves it; set once the API is known
+  std::string_view client_id;              // Empty if the client sent no id.
+  const Dispatcher* dispatcher = nullptr;  // Set once the API has been identified.
 
-  // For metrics. The API's, once it is known and if anybody counts; what the answer says of errors; how long
-  // the request waited for others.
+  // The metrics of the request's API. Null until the API has been identified, and if metrics are disabled.
   const ApiMetrics* metrics = nullptr;
-  bool tally_errors = false;  // count them even without metrics
+  bool tally_errors = false;  // If true, `errors` is filled even when `metrics` is null.
+  // The error codes in the response.
   ErrorTally errors;
+  // How long the request waited for replicas, records or group members, in microseconds.
   int64_t remote_us = 0;
 
-  // A Fetch has been decoded, and counts from here on as one of a follower or of a consumer, too.
+  // Additionally counts a decoded Fetch request under FetchFollower or FetchConsumer, depending on
+  // `replica_id`.
   void CountFetchBy(int32_t replica_id) {
     if (metrics != nullptr) metrics = &metrics->FetchBy(replica_id >= 0, api_version, frame_.size());
   }
 
-  // The order of what this request does against the next one of the connection is settled: the next may
-  // start, though this one is not answered yet. Answers leave in order all the same. Idempotent.
+  // Allows the connection to start its next request before this one has completed. A handler calls this when
+  // its effects no longer need to be ordered before those of later requests. Responses are still sent in
+  // request order. Safe to call more than once.
   void AllowNext() {
     if (std::exchange(next_allowed_, true)) return;
     if (on_next_allowed_) on_next_allowed_();
   }
   bool next_allowed() const { return next_allowed_; }
-  // `tell` is called on the connection's thread by the first AllowNext.
+  // Sets a callback that the first call of AllowNext() runs on the connection's executor.
   void OnNextAllowed(std::function<void()> tell) { on_next_allowed_ = std::move(tell); }
 
-  // No answer is sent (Produce with acks=0).
+  // Suppresses the response, for example for a Produce request with acks=0.
   void Unanswered() { unanswered_ = true; }
   bool unanswered() const { return unanswered_; }
 
-  // The connection is closed, after what was answered before has been sent.
+  // Closes the connection after this request. The responses to earlier requests are sent first.
   void CloseConnection(CloseReason reason = CloseReason::kRequestFailed) { close_reason_ = reason; }
   bool close_connection() const { return close_reason_.has_value(); }
   std::optional<CloseReason> close_reason() const { return close_reason_; }
@@ -105,15 +112,16 @@ class RequestContext {
   // JoinGroup and SyncGroup, which wait for other members for as long as those members like.
   std::function<void()> discard_request;
 
-  // The whole request, header and body.
+  // Returns the bytes of the request, including its header.
   std::string_view frame() const { return {frame_.data(), frame_.size()}; }
-  // The response may borrow from `what` until it is encoded.
+  // Keeps `what` alive for as long as this context, so that the response may borrow from it.
   void Keep(std::shared_ptr<const void> what) { kept_.push_back(std::move(what)); }
-  // The same bytes of the request, writable: a record batch gets its offsets where it arrived.
-  // `part` must lie inside the request.
+  // Returns a writable view of `part`, which must lie inside the request. This allows offsets to be assigned
+  // to a record batch without copying it.
   std::span<char> Writable(std::string_view part) const;
-  // Others may have the memory of the request while it waits; `kept` bytes stay counted, for what was made of
-  // it. Whatever borrows from the request must not be touched any more, the names in its response included.
+  // Frees the request's buffer, so that other requests can use the memory while this one waits. At most
+  // `kept` bytes remain charged, to account for data that was derived from the request. Afterwards, the
+  // handler must not use anything that borrows from the request, including names in its response.
   void FreeFrame(size_t kept);
 
  private:

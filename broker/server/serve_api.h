@@ -1,14 +1,17 @@
-// The template that turns a handler into a ServeFunction. Included by handlers/all.cc only: it is what makes
-// that file slow to compile, once.
+// Templates that turn a handler into a ServeFunction. They are slow to compile, so they are instantiated for
+// all handlers in a single file, handlers/all.cc.
 //
-// A handler is a struct:
+// A handler is a struct of this form:
 //   struct HeartbeatHandler {
 //     using Request = kafka::HeartbeatRequest;
 //     using Response = kafka::HeartbeatResponse;
 //     static constexpr kafka::VersionRange kVersions{0, 4};
 //     static env::Task<Response> Handle(RequestContext& context, const Request& request);
 //   };
-// `context` and `request` (which borrows from the frame) live until the response has been encoded.
+//
+// `kVersions` is the range of versions that the handler supports. Handle() runs on the executor of the
+// connection. `context` and `request` stay valid until the response has been encoded, and `request` borrows
+// from the frame.
 #pragma once
 
 #include <algorithm>
@@ -30,7 +33,7 @@
 
 namespace dohle::server {
 
-// Says in the log why the bytes were no request, and closes the connection as Kafka does.
+// Logs why a request is malformed, and closes the connection as Apache Kafka does.
 void RefuseMalformed(RequestContext& context, kafka::ApiKey key, std::string_view reason);
 
 // Logs that a response of `bytes` is too large to be sent, and closes the connection.
@@ -71,6 +74,7 @@ Status DecodeRequest(std::string_view body, int16_t version, Request* request, s
   return decoded;
 }
 
+// Decodes the request, calls `Handler`, and encodes its response. Returns nullopt if no response is sent.
 template <typename Handler>
 env::Task<std::optional<kafka::EncodedMessage>> ServeApi(RequestContext& context, std::string_view body) {
   constexpr kafka::ApiKey kKey = Handler::Request::kApiKey;

@@ -1,5 +1,5 @@
-// What handlers work with. Made by the composition root; everything outlives every request. On a node that is
-// a controller only, what brokers have is there as well, and idle.
+// The components of a node that request handlers use. The broker creates them at startup, and they outlive
+// all requests. On a controller-only node, the components of the broker role also exist, but they are idle.
 #pragma once
 
 #include <atomic>
@@ -42,12 +42,13 @@ class LiveConfig;
 class SuspectedBrokers;
 class TopicMetricsTable;
 
-// What requests may ask for at most, from the broker's configuration.
+// Limits on requests that come from the broker's configuration.
 struct RequestLimits {
-  int64_t fetch_max_bytes = 55 * 1024 * 1024;  // fetch.max.bytes
+  int64_t fetch_max_bytes = 55 * 1024 * 1024;  // The value of fetch.max.bytes.
 };
 
-// Requests that wait for something, for metrics.
+// The numbers of Fetch requests in a long poll and of Produce requests that wait for replication. They are
+// reported as metrics.
 struct WaitingRequests {
   std::atomic<int64_t> fetches{0};
   std::atomic<int64_t> produces{0};
@@ -57,13 +58,13 @@ struct Services {
   env::Env& env;
   const NodeId node_id;
   const std::string cluster_id;
-  const BrokerConfig& config;  // as started; what may change is in live_config
+  const BrokerConfig& config;  // The configuration at startup. Dynamic settings are in `live_config`.
   LiveConfig& live_config;
   const RequestLimits limits;
   const metadata::MetadataCache& metadata;
   metadata::MetadataLog& metadata_log;
-  controller::Controller& controller;     // this node's, active or not
-  ControllerChannel& controller_channel;  // to the active one
+  controller::Controller& controller;     // This node's controller, which may be inactive.
+  ControllerChannel& controller_channel;  // The channel to the active controller.
   FailureDetector& failures;
   const DepartedBrokers& departed_brokers;
   SuspectedBrokers& suspected_brokers;

@@ -1,12 +1,12 @@
-// Brokers whose connection this one has just lost, and of which the quorum has not said yet what became of
-// them.
+// Tracks the brokers to which this broker has just lost a replication connection, until the controller fences
+// them or they respond again.
 //
-// A client whose leader dies asks another broker for metadata within a millisecond or two, before the
-// controller could have fenced the dead. An answer that names the dead leader sends the client into its
-// back-off (librdkafka: up to a second). So such an answer is held until there is a verdict, for a fraction
-// of a second at most.
+// When a leader dies, its clients request metadata from another broker within a millisecond or two, before
+// the controller can have fenced it. A response that still names the dead leader sends the client into its
+// retry backoff, which lasts up to a second in librdkafka. The Metadata handler therefore delays such a
+// response for a limited time while the leader is suspected.
 //
-// Any thread; a short lock.
+// This class is thread-safe.
 #pragma once
 
 #include <atomic>
@@ -26,17 +26,19 @@ namespace dohle::server {
 
 class SuspectedBrokers : public metadata::MetadataPublisher {
  public:
-  // `clock` outlives it. `patience`: how long after the loss a verdict is waited for.
+  // `patience` is the longest time for which a broker is suspected after a lost connection. `clock` must
+  // outlive this object.
   SuspectedBrokers(const env::Clock& clock, absl::Duration patience) : clock_(clock), patience_(patience) {}
 
-  // The connection to `broker` was lost. Only the first loss counts until the broker is heard again or
-  // fenced: one that can't be reached from here alone holds up answers once.
+  // Reports that the connection to `broker` was lost. Further calls are ignored until the broker responds or
+  // is fenced. A broker that is unreachable only from this node therefore delays responses only once.
   void Lost(NodeId broker);
+  // Reports that `broker` has responded, which ends the suspicion.
   void Heard(NodeId broker);
 
-  // Cheap while nobody is suspected.
+  // Returns whether `broker` is currently suspected. The function takes no lock if no loss is recorded.
   bool Suspects(NodeId broker) const;
-  // Returns when `broker` isn't suspected any more.
+  // Waits until `broker` is no longer suspected.
   env::Task<void> AwaitVerdict(NodeId broker);
 
   std::string_view name() const override { return "suspected brokers"; }
@@ -44,7 +46,8 @@ class SuspectedBrokers : public metadata::MetadataPublisher {
     Note(update);
     co_return;
   }
-  // What Publish does: who is fenced or gone is suspected no more.
+  // Does the work of Publish() synchronously. It ends the suspicion of brokers that are fenced or
+  // unregistered.
   void Note(const metadata::MetadataUpdate& update);
 
  private:
@@ -53,12 +56,12 @@ class SuspectedBrokers : public metadata::MetadataPublisher {
     std::vector<std::shared_ptr<env::OneShot<bool>>> waiting;
   };
   void Clear(NodeId broker);
-  // Of what is left to wait for `broker`; zero: nothing. With the lock held.
+  // Returns how much longer `broker` is suspected, or zero if it is not. Requires the mutex.
   absl::Duration Left(NodeId broker) const;
 
   const env::Clock& clock_;
   const absl::Duration patience_;
-  std::atomic<size_t> count_{0};  // of suspicions_
+  std::atomic<size_t> count_{0};  // The size of `suspicions_`, which can be read without the mutex.
   mutable std::mutex mutex_;
   std::map<NodeId, Suspicion> suspicions_;
 };

@@ -19,7 +19,7 @@ class SuspectedBrokersTest : public testing::Test {
   SuspectedBrokersTest()
       : world_(1), env_(world_.AddNode("node-1").env()), suspected_(env_.clock, kPatience) {}
 
-  // How long `kBroker` was waited for; set when the wait is over.
+  // Starts waiting for kBroker. The result is infinite until the wait ends, and then holds its duration.
   std::shared_ptr<absl::Duration> BeginToWait() {
     auto took = std::make_shared<absl::Duration>(absl::InfiniteDuration());
     env::Spawn(*env_.executors.front(), Wait(&suspected_, &env_, took));
@@ -46,12 +46,12 @@ class SuspectedBrokersTest : public testing::Test {
   SuspectedBrokers suspected_;
 };
 
-TEST_F(SuspectedBrokersTest, NobodyIsWaitedForWithoutALoss) {
+TEST_F(SuspectedBrokersTest, DoesNotWaitWithoutLostConnection) {
   EXPECT_FALSE(suspected_.Suspects(kBroker));
   EXPECT_EQ(*BeginToWait(), absl::ZeroDuration());
 }
 
-TEST_F(SuspectedBrokersTest, AllWhoWaitGoOnWhenTheBrokerIsFenced) {
+TEST_F(SuspectedBrokersTest, WakesAllWaitersWhenBrokerIsFenced) {
   suspected_.Lost(kBroker);
   EXPECT_TRUE(suspected_.Suspects(kBroker));
   EXPECT_FALSE(suspected_.Suspects(NodeId(3)));
@@ -68,7 +68,7 @@ TEST_F(SuspectedBrokersTest, AllWhoWaitGoOnWhenTheBrokerIsFenced) {
   EXPECT_FALSE(suspected_.Suspects(kBroker));
 }
 
-TEST_F(SuspectedBrokersTest, ABrokerThatAnswersAgainIsNotSuspected) {
+TEST_F(SuspectedBrokersTest, SuspicionEndsWhenBrokerResponds) {
   suspected_.Lost(kBroker);
   const auto wait = BeginToWait();
   world_.RunFor(absl::Milliseconds(20));
@@ -77,7 +77,7 @@ TEST_F(SuspectedBrokersTest, ABrokerThatAnswersAgainIsNotSuspected) {
   EXPECT_LE(*wait, absl::Milliseconds(21));
 }
 
-TEST_F(SuspectedBrokersTest, PatienceEndsAndIsNotGivenTwice) {
+TEST_F(SuspectedBrokersTest, RepeatedLossDoesNotRestartTimeout) {
   suspected_.Lost(kBroker);
   world_.RunFor(absl::Milliseconds(400));
   const auto wait = BeginToWait();

@@ -1,4 +1,4 @@
-// Services for tests whose subject works with but a few of them.
+// Builds a Services struct for tests that need only some of its components.
 #pragma once
 
 #include <type_traits>
@@ -12,14 +12,15 @@
 
 namespace dohle::server {
 
-// What isn't given must not be touched; waiting requests and the leader's quota are always there.
+// Components that are missing from `Parts` refer to dummy memory, and the test must not use them. The waiting
+// request counters, the leader's replication quota and the record workers are always available.
 class TestServices {
  public:
-  // All outlive the services.
+  // All components must outlive the TestServices object.
   struct Parts {
-    env::Env* env = nullptr;  // given
+    env::Env* env = nullptr;  // This field is required.
     NodeId node_id{1};
-    LiveConfig* live_config = nullptr;  // and, as started with, the configuration
+    LiveConfig* live_config = nullptr;  // This field also provides Services::config.
     metadata::MetadataLog* metadata_log = nullptr;
     controller::Controller* controller = nullptr;
     ControllerChannel* controller_channel = nullptr;

@@ -1,4 +1,4 @@
-// What a topic's configuration means to its logs.
+// Converts the configuration of a topic into the configuration of its logs. The functions are pure.
 #pragma once
 
 #include <memory>
@@ -10,12 +10,14 @@
 
 namespace dohle::server {
 
-// The configuration that the logs of `topic` have by the metadata of `image` and the broker's own. Topics
-// without settings of their own share one object.
+// Returns the log configuration of `topic`, which consists of the broker's topic defaults and the topic's
+// overrides in `image`. Deletion and compaction are disabled if a stored retention setting is invalid (see
+// MustKeepAllRecords()). Each call returns a new object.
 std::shared_ptr<const storage::LogConfig> LogConfigOf(const LoadedConfig& broker,
                                                       const metadata::MetadataImage& image,
                                                       std::string_view topic);
 
+// Copies the settings that affect a log from `topic` and `broker`.
 storage::LogConfig ToLogConfig(const TopicConfig& topic, const BrokerConfig& broker);
 
 }  // namespace dohle::server

@@ -1,7 +1,8 @@
-// Where the traffic of a partition is counted: kept by the partition itself from its first request on, so
-// that a request finds it with one load. Partitions of a topic share one; it goes with the last of them.
+// Finds the per-topic metrics of a partition. The first request attaches them to the partition, so that later
+// requests need only one pointer load. All partitions of a topic share one TopicMetrics object, which is
+// destroyed with the last of them.
 //
-// Any thread.
+// This class is thread-safe.
 #pragma once
 
 #include <atomic>
@@ -24,10 +25,10 @@ struct PartitionTraffic {
 
 class TopicMetricsTable {
  public:
-  // `server` outlives the table and the partitions.
+  // `server` must outlive this object and the partitions.
   explicit TopicMetricsTable(const ServerMetrics& server) : server_(server) {}
 
-  // Lives as long as the partition.
+  // Returns the metrics of the partition's topic. They live at least as long as the partition.
   const TopicMetrics& Of(replica::Partition& partition) {
     const replica::Attachment* there = partition.attachment();
     if (there != nullptr) [[likely]]
@@ -53,7 +54,7 @@ class TopicMetricsTable {
   std::shared_ptr<const TopicMetrics> OfTopic(std::string_view topic);
 
   const ServerMetrics& server_;
-  std::mutex mutex_;  // held for a topic's first request
+  std::mutex mutex_;  // The mutex is only taken for the first request to each partition.
   StringMap<std::weak_ptr<const TopicMetrics>> topics_;
   size_t prune_at_ = 64;
 };
