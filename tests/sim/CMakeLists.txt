@@ -7,8 +7,8 @@ dohle_library(sim_workload
 
 dohle_test(sim_test SRCS sim_test.cc DEPS sim_workload LABELS sim TIMEOUT 3600)
 dohle_test(sim_rules_test SRCS sim_rules_test.cc DEPS sim_workload LABELS sim long TIMEOUT 3600)
-# They allocate all the time, a world for each core. The C library's allocator, which suits the broker better, takes a quarter more of their
-# time. The sanitizers bring their own.
+# The simulations allocate heavily, and they take about 25% longer with the C library's allocator, which suits
+# the broker better. Sanitizer and fuzzing builds have their own allocator.
 if(NOT DOHLE_SANITIZE AND NOT DOHLE_FUZZ)
   foreach(test sim_test sim_rules_test)
     target_sources(${test} PRIVATE allocator.cc)

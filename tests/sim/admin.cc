@@ -148,7 +148,8 @@ env::Task<void> Admin::Alter(std::string name) {
   auto answer =
       co_await client_.Call<kafka::IncrementalAlterConfigsResponse>(Whom::Any(), std::move(request), 1);
   if (!answer.ok() || answer->message.responses.at(0).error_code != 0) co_return;
-  // What was asked before without an answer may come late; what was acknowledged before is history.
+  // The previously acknowledged value is now obsolete. Unacknowledged values stay, because their requests may
+  // still arrive late.
   model.retention_ms.erase(std::exchange(model.acknowledged_retention_ms, retention_ms));
 }
 

@@ -1,5 +1,6 @@
-// An administrator of a simulation: creates and deletes topics and changes their configuration, and knows
-// what the cluster must look like by what was acknowledged.
+// A simulated administrator that creates and deletes topics and changes their configuration. It maintains a
+// model of the state that the acknowledged requests imply, which is compared with the cluster at the end of a
+// run.
 #pragma once
 
 #include <map>
@@ -11,14 +12,16 @@
 
 namespace dohle::sim {
 
-// What is known of a topic that was asked for.
+// The expected state of a topic whose creation was requested.
 struct TopicModel {
-  enum class State { kPresent, kAbsent, kUnknown };  // unknown: an answer is missing, it may yet happen
+  // kUnknown means that a create or delete request was not acknowledged, so it may or may not take effect.
+  enum class State { kPresent, kAbsent, kUnknown };
   State state = State::kUnknown;
   int32_t partitions = 0;
   Uuid id;
-  std::set<std::string> retention_ms;  // what it may be: the last acknowledged, and what was asked since or
-                                       // before without answer
+  // The values that retention.ms may have. They are the last acknowledged value and all values whose request
+  // was not acknowledged.
+  std::set<std::string> retention_ms;
   std::string acknowledged_retention_ms;
 };
 using ClusterModel = std::map<std::string, TopicModel>;
@@ -26,22 +29,25 @@ using ClusterModel = std::map<std::string, TopicModel>;
 struct NewTopic {
   std::string name;
   int32_t partitions = 1;
-  int16_t replication_factor = -1;  // the cluster's default
+  int16_t replication_factor = -1;  // -1 selects the cluster's default.
   std::map<std::string, std::string> configs;
 };
-// The topic's id; kAlreadyExists. Failures with another code mean that it may have been created.
+// Creates a topic and returns its id. Returns kAlreadyExists if the name is taken. After any other error, the
+// topic may or may not have been created.
 env::Task<StatusOr<Uuid>> CreateTopic(Client* client, NewTopic topic);
 
 class Admin {
  public:
+  // `env`, `control` and `model` must outlive this object.
   Admin(env::Env& env, std::vector<env::Endpoint> brokers, Control& control, ClusterModel& model);
+  // Sends random requests and updates the model until `control.stopping` is set.
   env::Task<void> Run();
 
  private:
   env::Task<void> Create();
   env::Task<void> Delete(std::string name);
   env::Task<void> Alter(std::string name);
-  // One of those that are present; empty: there is none.
+  // Returns a random existing topic that this object has created, or an empty string if there is none.
   std::string Pick();
 
   env::Env& env_;
@@ -52,7 +58,7 @@ class Admin {
   int64_t next_retention_ms_ = 1'000'000'000;
 };
 
-// What differs from the model, once it can be asked.
+// Returns a message for each difference between the cluster and `model`, or an error if a request fails.
 env::Task<StatusOr<std::vector<std::string>>> CompareWithModel(Client* client, const ClusterModel* model);
 
 }  // namespace dohle::sim

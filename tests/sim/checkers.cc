@@ -34,7 +34,7 @@ std::map<TopicPartition, Origins> OriginsOf(const History& history) {
   return origins;
 }
 
-// The broker has forgotten where, but promised that the records are there.
+// Checks a batch that the broker acknowledged without an offset. Its records may be anywhere in the log.
 void CheckSomewhere(const SentBatch& batch, const FinalLog& log, Violations* violations) {
   for (int32_t i = 0; i < batch.count; ++i) {
     const std::string value = RecordValue(batch, i);

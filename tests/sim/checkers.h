@@ -1,4 +1,5 @@
-// Whether a history keeps the broker's promises. Pure.
+// Checks the history of a simulation against the broker's guarantees. The functions are pure. Each Check*()
+// function appends a message to `violations` for every violation that it finds.
 #pragma once
 
 #include <string>
@@ -8,19 +9,20 @@
 
 namespace dohle::sim {
 
-// All of the below and what the workload found itself; empty: all is well. Bounded in number.
+// Runs all checks, and returns their violations together with those that the workload has recorded. At most
+// 20 are returned. The result is empty if the run was correct.
 std::vector<std::string> Check(const History& history);
 
-// Offsets are dense and ascending from the log's start to its high watermark.
+// Checks that the offsets are consecutive from the log start offset to the high watermark.
 void CheckOffsets(const History& history, std::vector<std::string>* violations);
-// Nothing is there that was never sent, nothing twice, and the records of an idempotent producer are in
-// order.
+// Checks that every record in the logs was sent by a producer and appears only once, and that the records of
+// each idempotent producer are in order.
 void CheckRecords(const History& history, std::vector<std::string>* violations);
-// What was acknowledged is there, where it was said to be.
+// Checks that every acknowledged record is in the log, at the offset that the acknowledgement reported.
 void CheckAcknowledged(const History& history, std::vector<std::string>* violations);
-// What was read is still there, unchanged.
+// Checks that every record that a consumer has read is still in the log, unchanged.
 void CheckReads(const History& history, std::vector<std::string>* violations);
-// Committed offsets don't go back behind what was acknowledged.
+// Checks that a group's committed offset never falls below an acknowledged commit.
 void CheckCommits(const History& history, std::vector<std::string>* violations);
 
 }  // namespace dohle::sim

@@ -14,7 +14,7 @@ const TopicPartition kPartition{"t", PartitionIndex(0)};
 
 class CheckersTest : public testing::Test {
  protected:
-  // Three batches of two, acknowledged one after the other, and a log that holds them.
+  // Sets up three acknowledged batches of two records each, and a final log that contains them.
   CheckersTest() {
     history_.SetDurable("t", true);
     for (int i = 0; i < 3; ++i) {
@@ -43,9 +43,9 @@ class CheckersTest : public testing::Test {
   FinalLog log_;
 };
 
-TEST_F(CheckersTest, AllIsWell) { EXPECT_TRUE(Violations().empty()); }
+TEST_F(CheckersTest, AcceptsCorrectHistory) { EXPECT_TRUE(Violations().empty()); }
 
-TEST_F(CheckersTest, ALossIsFound) {
+TEST_F(CheckersTest, DetectsLostRecords) {
   log_.records.resize(4);
   log_.high_watermark = 4;
   EXPECT_EQ(Violations().size(), 1U);
@@ -57,12 +57,12 @@ TEST_F(CheckersTest, ALossIsFound) {
   EXPECT_TRUE(Violations().empty());
 }
 
-TEST_F(CheckersTest, ARepetitionIsFound) {
+TEST_F(CheckersTest, DetectsDuplicateRecord) {
   Append(Value(5));
   EXPECT_EQ(Violations().size(), 1U);
 }
 
-TEST_F(CheckersTest, AGapIsFound) {
+TEST_F(CheckersTest, DetectsOffsetGap) {
   log_.records.erase(log_.records.begin() + 5);
   EXPECT_FALSE(Violations().empty());
   log_.high_watermark = 5;
@@ -73,12 +73,12 @@ TEST_F(CheckersTest, AGapIsFound) {
   EXPECT_FALSE(Violations().empty());
 }
 
-TEST_F(CheckersTest, WhatNobodySentIsFound) {
+TEST_F(CheckersTest, DetectsRecordThatWasNeverSent) {
   Append("t-0/p1.0.77");
   EXPECT_EQ(Violations().size(), 1U);
 }
 
-TEST_F(CheckersTest, DisorderIsFound) {
+TEST_F(CheckersTest, DetectsReorderedRecords) {
   std::swap(log_.records[3].value, log_.records[4].value);
   EXPECT_FALSE(Violations().empty());
   history_.SetDurable("t", false);
@@ -86,17 +86,17 @@ TEST_F(CheckersTest, DisorderIsFound) {
   EXPECT_EQ(Violations().size(), 1U);
 }
 
-TEST_F(CheckersTest, AReadThatIsUndoneIsFound) {
+TEST_F(CheckersTest, DetectsChangeOfConsumedRecord) {
   history_.Read(kPartition, 2, Value(2), MonotonicTime(9));
   EXPECT_TRUE(Violations().empty());
   history_.Read(kPartition, 2, Value(3), MonotonicTime(9));
   EXPECT_EQ(Violations().size(), 1U);
 }
 
-TEST_F(CheckersTest, ACommitThatGoesBackIsFound) {
+TEST_F(CheckersTest, DetectsCommittedOffsetRegression) {
   const GroupPartition where{"g", kPartition};
   history_.Committed(where, 5, MonotonicTime(2), MonotonicTime(3));
-  history_.SawCommitted(where, 4, MonotonicTime(2), MonotonicTime(4));  // asked before
+  history_.SawCommitted(where, 4, MonotonicTime(2), MonotonicTime(4));  // This read overlaps the commit.
   EXPECT_TRUE(Violations().empty());
   history_.SawCommitted(where, 5, MonotonicTime(4), MonotonicTime(5));
   EXPECT_TRUE(Violations().empty());
@@ -119,7 +119,7 @@ ReplicaLog ReplicaWith(std::string host, const std::vector<std::string>& values)
   return replica;
 }
 
-TEST(ReplicasTest, OnlyWhatLiesBelowTheHighWatermarkMustAgree) {
+TEST(ReplicasTest, ComparesOnlyBelowHighWatermark) {
   const std::vector<ReplicaLog> replicas{ReplicaWith("a", {"x", "y", "z"}), ReplicaWith("b", {"x", "y"}),
                                          ReplicaWith("c", {"x", "q"})};
   EXPECT_TRUE(AllReach(replicas, 2));
@@ -137,7 +137,7 @@ raft::ElectionState Led(int epoch, int leader) {
   return state;
 }
 
-TEST(LeadersSeenTest, AnEpochHasOneLeader) {
+TEST(LeadersSeenTest, DetectsTwoLeadersInOneEpoch) {
   LeadersSeen leaders;
   leaders.Note("a", Led(3, 1));
   leaders.Note("b", Led(3, 1));
@@ -149,7 +149,7 @@ TEST(LeadersSeenTest, AnEpochHasOneLeader) {
   EXPECT_EQ(leaders.violations()[0], "metadata epoch 4 is led by node 2 says b, by node 1 says a");
 }
 
-TEST(LeadersSeenTest, NobodyGoesBackToAnOlderEpoch) {
+TEST(LeadersSeenTest, DetectsEpochRegression) {
   LeadersSeen leaders;
   leaders.Note("a", Led(4, -1));
   leaders.Note("b", Led(3, -1));
@@ -158,7 +158,7 @@ TEST(LeadersSeenTest, NobodyGoesBackToAnOlderEpoch) {
   EXPECT_EQ(leaders.violations().size(), 1U);
 }
 
-TEST(SnapshotDifferenceTest, LogsBeginWhereSnapshotsReach) {
+TEST(SnapshotDifferenceTest, DetectsGapBetweenSnapshotAndLogStart) {
   const std::string name = "00000000000000000020-0000000001.checkpoint";
   NodeSnapshots whole{"a", 0, {}};
   NodeSnapshots cut{"b", 20, {{name, {"one", "two"}}}};
@@ -167,7 +167,7 @@ TEST(SnapshotDifferenceTest, LogsBeginWhereSnapshotsReach) {
   EXPECT_EQ(Difference({whole, cut}), "the metadata log of b begins at 21, no snapshot reaches so far");
 }
 
-TEST(SnapshotDifferenceTest, SnapshotsOfOneNameSayTheSame) {
+TEST(SnapshotDifferenceTest, DetectsDifferentSnapshotsWithSameName) {
   const std::string name = "00000000000000000020-0000000001.checkpoint";
   const NodeSnapshots a{"a", 0, {{name, {"one", "two"}}}};
   EXPECT_EQ(Difference({a, {"b", 0, {{name, {"one", "two"}}}}}), "");

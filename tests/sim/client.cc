@@ -31,7 +31,7 @@ env::Task<StatusOr<Client::ConnectionPtr>> Client::ConnectToAny() {
 }
 
 env::Task<StatusOr<Client::ConnectionPtr>> Client::Connect(Whom whom) {
-  // With one broker it is everything.
+  // A single broker is every leader and every coordinator.
   const bool any = brokers_.size() == 1 || whom == Whom::Any();
   if (any) co_return co_await ConnectToAny();
   if (!known_.contains(whom)) {
@@ -66,7 +66,7 @@ env::Task<StatusOr<env::Endpoint>> Client::AskForLeader(TopicPartition partition
       }
     }
   }
-  ++next_;  // what this one doesn't know another may
+  ++next_;  // Another broker may have newer metadata.
   co_return MakeStatus(StatusCode::kUnavailable, "nobody leads {}", ToString(partition));
 }
 

@@ -1,5 +1,6 @@
-// What every client of a simulation shares: its node, the brokers it knows, and connections that are made
-// again when they are lost. The calls are lib/kafka/client's; what they mean is the workload's.
+// The connection handling that all simulated clients share. It finds partition leaders and group
+// coordinators, and reconnects after failures. The requests themselves are sent with lib/kafka/client, and
+// the workload interprets the responses.
 #pragma once
 
 #include <map>
@@ -17,7 +18,7 @@
 
 namespace dohle::sim {
 
-// Who is to answer.
+// The target of a request: any broker, the leader of a partition, or the coordinator of a group.
 struct Whom {
   static Whom Any() { return {}; }
   static Whom LeaderOf(TopicPartition partition) { return {.partition = std::move(partition)}; }
@@ -29,12 +30,12 @@ struct Whom {
   friend auto operator<=>(const Whom&, const Whom&) = default;
 };
 
-// Lives as long as the coroutines that use it.
+// A client must outlive the coroutines that use it. It must be used on its node's first executor.
 class Client {
  public:
   using ConnectionPtr = std::shared_ptr<kafka::client::BrokerConnection>;
 
-  // `brokers` isn't empty.
+  // `brokers` are the bootstrap servers, and must not be empty. `id` is the client id.
   Client(env::Env& env, std::vector<env::Endpoint> brokers, std::string id)
       : env_(env), brokers_(std::move(brokers)), id_(std::move(id)) {}
 
@@ -43,14 +44,14 @@ class Client {
   env::Executor& executor() { return *env_.executors.front(); }
   const std::string& id() const { return id_; }
 
-  // A connection that is shared by the requests under way; asks who it is and connects if need be.
-  // kUnavailable, kDeadlineExceeded.
+  // Returns a connection to the target, after looking up its address and connecting if necessary. Concurrent
+  // requests share the connection. Returns kUnavailable or kDeadlineExceeded on failure.
   env::Task<StatusOr<ConnectionPtr>> Connect(Whom whom);
-  // Somebody else may be it by now: it is asked for anew.
+  // Discards the cached address of the target, so that the next request looks it up again.
   void Forget(const Whom& whom) { known_.erase(whom); }
   void Disconnect();
 
-  // On that connection, which is dropped if it fails.
+  // Sends `request` to the target. If the call fails, the connection and the cached address are discarded.
   template <typename Response, typename Request>
   env::Task<StatusOr<kafka::client::Answer<Response>>> Call(Whom whom, Request request, int16_t version) {
     StatusOr<ConnectionPtr> connected = co_await Connect(whom);
@@ -71,8 +72,8 @@ class Client {
   env::Env& env_;
   const std::vector<env::Endpoint> brokers_;
   const std::string id_;
-  size_t next_ = 0;                                   // of the brokers, for those who ask any
-  std::map<std::string, ConnectionPtr> connections_;  // by endpoint
+  size_t next_ = 0;  // The broker that serves Whom::Any(), modulo the size of `brokers_`.
+  std::map<std::string, ConnectionPtr> connections_;  // The key is the endpoint as text.
   std::map<Whom, env::Endpoint> known_;
 };
 

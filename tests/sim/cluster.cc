@@ -21,7 +21,7 @@ env::Task<void> StopBroker(Broker* broker, std::shared_ptr<bool> over) {
   *over = true;
 }
 
-// Of the disk that the node began with.
+// Returns the directory id of the node's original disk.
 DirectoryId FirstDirectory(size_t i) { return DirectoryId(0x51u, 0x1000u + i); }
 
 env::Task<void> StartBroker(Broker* broker, std::shared_ptr<std::optional<Status>> outcome) {
@@ -95,7 +95,7 @@ void Cluster::AddQuorum(size_t i, server::ConfigMap* properties) const {
 }
 
 server::LoadedConfig Cluster::Config(size_t i) {
-  // Read once: nodes start more often here than anywhere else.
+  // The configuration is cached, because simulated nodes restart very often.
   std::optional<server::LoadedConfig>& known = nodes_[i].config;
   if (!known) known = ReadConfig(i);
   return *known;
@@ -125,7 +125,7 @@ server::LoadedConfig Cluster::ReadConfig(size_t i) const {
   return std::move(*config);
 }
 
-// As an administrator does before the first start: one cluster id for all.
+// Formats the disk with the shared cluster id, as an administrator does before the first start.
 void Cluster::Format(size_t i) {
   metadata::FormatOptions options;
   options.cluster_id = "c2ltdWxhdGVkY2x1c3RlcgA";

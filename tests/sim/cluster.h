@@ -1,5 +1,5 @@
-// Simulated brokers: made, stopped, crashed, started again, replaced. One alone is itself the quorum; of
-// several the first ones are voters, too.
+// A cluster of simulated brokers that a test can start, stop, crash and give empty disks. A single node forms
+// a standalone quorum. In a larger cluster, the first nodes are also controllers.
 #pragma once
 
 #include <functional>
@@ -16,13 +16,15 @@ namespace dohle::sim {
 
 struct ClusterOptions {
   int nodes = 1;
-  int controllers = 0;               // so many nodes are controllers, too; 0: all
-  bool dynamic_quorum = false;       // kraft.version 1: voters come and go
-  bool flush_every_message = false;  // log.flush.interval.messages=1
-  bool small_fetches = false;        // followers need many fetches to catch up
-  bool patient = false;              // who has nothing to say is quiet for long
+  // The number of nodes that are also controllers. 0 means all of them.
+  int controllers = 0;
+  // Uses kraft.version 1, so that voters can be added and removed.
+  bool dynamic_quorum = false;
+  bool flush_every_message = false;  // Sets log.flush.interval.messages=1.
+  bool small_fetches = false;        // Shrinks replica fetches, so that followers need many to catch up.
+  bool patient = false;              // Lengthens the replica fetch wait and the metadata idle interval.
   int64_t roll_ms = 5000;
-  int64_t snapshot_bytes = 4000;  // of metadata records between snapshots
+  int64_t snapshot_bytes = 4000;  // The amount of metadata records between two snapshots.
 };
 
 class Cluster {
@@ -36,31 +38,32 @@ class Cluster {
   bool is_controller(size_t i) const { return i < controllers(); }
   env::SimNode& node(size_t i) { return *nodes_[i].node; }
   std::string host(size_t i) const { return nodes_[i].node->name(); }
-  std::vector<env::Endpoint> endpoints() const;  // where clients connect
+  std::vector<env::Endpoint> endpoints() const;  // Returns the listeners for clients.
   // Returns the controller listeners. A single node has none.
   std::vector<env::Endpoint> controller_endpoints() const;
   bool running(size_t i) const { return nodes_[i].broker != nullptr; }
   size_t running_count() const;
   bool serving(size_t i) const { return nodes_[i].started && nodes_[i].started->ok(); }
-  // Whether that node may lose its disk and come back without it: it isn't a voter that nothing but its id
-  // tells from the one it was.
+  // Returns whether node `i` may restart with an empty disk. The cluster must have more than two nodes. A
+  // voter of a static quorum is excluded, because the quorum knows only its id and could not detect the loss.
   bool replaceable(size_t i) const { return size() > 2 && (options_.dynamic_quorum || !is_controller(i)); }
 
-  // From the test, not from a node's work.
+  // The following functions must be called by the test itself, not from a task of a simulated node.
   void Start(size_t i);
   void Crash(size_t i, env::SimNode::Death death);
-  // As an init system does it: asks the broker to end, and when it has, starts it again after `down`.
+  // Asks the broker to shut down cleanly. Tend() starts it again `down` after the shutdown has completed.
   void RestartCleanly(size_t i, absl::Duration down);
-  // Its next start, for whatever reason, is with an empty disk, formatted anew under the same id.
+  // Makes the next start of node `i` use an empty disk, which is formatted with the same node id.
   void CondemnDisk(size_t i);
   bool AnyDiskCondemned() const;
-  // How many disks that node has lost.
+  // Returns how many times the disk of node `i` has been replaced.
   int disks_lost(size_t i) const { return nodes_[i].disks_lost; }
-  // What an init system does: a broker that could not start, or not go on, is started again.
+  // Acts as the init system. It completes clean restarts, and restarts brokers that have failed or could not
+  // start. The test must call it periodically.
   void Tend();
-  // Is called after every Tend.
+  // Sets a function that runs after every call of Tend().
   void SetWatch(std::function<void()> watch) { watch_ = std::move(watch); }
-  // Of brokers that were asked to end: the longest that it took.
+  // Returns the longest time that a clean shutdown has taken.
   absl::Duration longest_stop() const { return longest_stop_; }
 
  private:
@@ -73,10 +76,10 @@ class Cluster {
     env::SimNode* node = nullptr;
     bool formatted = false;
     int disks_lost = 0;
-    bool condemned = false;  // the disk
+    bool condemned = false;  // True if the disk is replaced at the next start.
     std::unique_ptr<Broker> broker;
     std::shared_ptr<std::optional<Status>> outcome;
-    std::shared_ptr<bool> failed;  // it can't go on
+    std::shared_ptr<bool> failed;  // Set when the broker reports a fatal error.
     std::optional<server::LoadedConfig> config;
     std::optional<Status> started;
     std::optional<Stop> stop;

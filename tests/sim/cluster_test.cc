@@ -1,5 +1,5 @@
-// Clusters of which one node leaves or can't go on: the seeds of sim_test seldom leave it alone for long
-// enough.
+// Tests clusters in which a single node stops or fails. The random faults of sim_test rarely leave a cluster
+// undisturbed for long enough to cover these cases.
 #include "tests/sim/cluster.h"
 
 #include <gtest/gtest.h>
@@ -18,9 +18,10 @@ namespace {
 using Death = env::SimNode::Death;
 
 constexpr int32_t kPartitions = 12;
-constexpr size_t kObserver = 3;  // the node that is no controller
+constexpr size_t kObserver = 3;  // The node without the controller role.
 
-// Three controllers and a broker alone; a client that writes to every partition, as often as it must ask.
+// Runs three combined nodes and one broker-only node, with a client that writes to every partition and
+// retries until it succeeds.
 class ClusterTest : public ::testing::Test {
  protected:
   ~ClusterTest() override { client_node.Crash(Death::kPower); }
@@ -63,7 +64,7 @@ class ClusterTest : public ::testing::Test {
     written = 0;
     for (int32_t i = 0; i < kPartitions; ++i) Spawn(WriteTo({"orders", PartitionIndex(i)}));
   }
-  // Until every partition is led by another node than `id`.
+  // Waits until every partition has a leader other than node `id`.
   static env::Task<void> AwaitOtherLeaders(Client* asked, int32_t id, bool* led) {
     while (!*led) {
       kafka::MetadataRequest request;
@@ -78,7 +79,7 @@ class ClusterTest : public ::testing::Test {
       co_await env::Sleep(absl::Milliseconds(100));
     }
   }
-  // Of the metadata quorum, as the observer knows it.
+  // Returns the index of the metadata quorum's leader, according to the broker-only node.
   size_t ActiveController() {
     const auto state = raft::ParseQuorumState(
         *cluster.node(kObserver).env().file_system.ReadWhole("/data/__cluster_metadata-0/quorum-state"));
@@ -91,10 +92,10 @@ class ClusterTest : public ::testing::Test {
   Client client{client_node.env(), cluster.endpoints(), "client"};
   int written = 0;
   Client observer{client_node.env(), {{cluster.host(kObserver), 9092}}, "observer"};
-  bool led = false;  // as the observer sees it
+  bool led = false;  // The result of AwaitOtherLeaders().
 };
 
-TEST_F(ClusterTest, WhoIsStoppedWaitsForNobodysHeartbeat) {
+TEST_F(ClusterTest, ControlledShutdownDoesNotWaitForHeartbeatInterval) {
   for (size_t i = 0; i < cluster.size(); ++i) cluster.Start(i);
   Spawn(Create());
   WriteEverywhere();
@@ -104,12 +105,12 @@ TEST_F(ClusterTest, WhoIsStoppedWaitsForNobodysHeartbeat) {
     ASSERT_TRUE(RunUntil([&] { return !cluster.running(i); }));
     ASSERT_TRUE(RunUntil([&] { return cluster.serving(i); }));
   }
-  // Heartbeats come every 2 s.
+  // The heartbeat interval is 2 s.
   EXPECT_LT(cluster.longest_stop(), absl::Seconds(1));
 }
 
-// Nor does who starts wait for anything but answers.
-TEST_F(ClusterTest, WhoIsBackServesAtOnce) {
+// Startup must wait only for responses, and never for a timer.
+TEST_F(ClusterTest, RestartedBrokerServesImmediately) {
   for (size_t i = 0; i < cluster.size(); ++i) cluster.Start(i);
   Spawn(Create());
   WriteEverywhere();
@@ -125,9 +126,9 @@ TEST_F(ClusterTest, WhoIsBackServesAtOnce) {
   EXPECT_LT(world.now() - began, absl::Milliseconds(40));
 }
 
-// Its session goes by what it is silent for, not from when another controller is elected: 9 s, and 2 more if
-// the election takes a second round.
-TEST_F(ClusterTest, AControllerThatIsCutOffLeadsNothingAfterElevenSeconds) {
+// The session of the isolated node is counted from its last contact, not from the election of the new
+// controller. It lasts 9 s, and the election adds 2 s if it needs a second round.
+TEST_F(ClusterTest, IsolatedControllerLosesLeadershipsWithinElevenSeconds) {
   for (size_t i = 0; i < cluster.size(); ++i) cluster.Start(i);
   Spawn(Create());
   WriteEverywhere();
@@ -142,13 +143,14 @@ TEST_F(ClusterTest, AControllerThatIsCutOffLeadsNothingAfterElevenSeconds) {
   EXPECT_TRUE(RunUntil([&] { return led; }, absl::Seconds(4)));
 }
 
-TEST_F(ClusterTest, WhoseMetadataLogFailsIsCountedOnNoMore) {
+TEST_F(ClusterTest, NodeWithFailedMetadataLogDoesNotBlockPartitions) {
   for (size_t i = 0; i < cluster.size(); ++i) cluster.Start(i);
   Spawn(Create());
   WriteEverywhere();
   ASSERT_TRUE(RunUntil([&] { return written == kPartitions; }));
 
-  // It would lead some of what another led, and never hear of it.
+  // If the node stayed in the cluster, it would be elected for partitions of the crashed node without ever
+  // learning of it.
   cluster.node(kObserver).disk().AddFault(
       {.pattern = "/data/__cluster_metadata-0/*.log", .op = env::DiskOp::kWrite, .times = 1});
   (void)RunUntil([] { return false; }, absl::Seconds(5));

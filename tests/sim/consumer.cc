@@ -248,7 +248,7 @@ env::Task<bool> Consumer::Read(TopicPartition partition) {
     co_return false;
   }
   if (kafka::ErrorFromCode(fetched->error) == ErrorCode::kOffsetOutOfRange) {
-    // Nothing but a loss of power takes from a log what was read or committed.
+    // Only a power cut or a corrupting disk may remove records that were read or committed.
     if (history_.Promised(partition.topic, MonotonicTime()) &&
         history_.Promised("__consumer_offsets", MonotonicTime()) && !history_.DiskMayLie(client_.now())) {
       history_.Violation(fmt::format("{}: at {:.3f} s offset {} is out of range", ToString(partition),
@@ -257,7 +257,7 @@ env::Task<bool> Consumer::Read(TopicPartition partition) {
     positions_[partition] = 0;
   }
   if (fetched->error != 0) co_return kafka::ErrorFromCode(fetched->error) == ErrorCode::kOffsetOutOfRange;
-  if (history_.DiskMayLie(client_.now())) co_return true;  // and once more later
+  if (history_.DiskMayLie(client_.now())) co_return true;  // The same offset is read again later.
   int64_t next = position;
   for (const ReadRecord& record : fetched->records) {
     if (record.offset != next) {

@@ -1,4 +1,4 @@
-// What the clients of a simulation are told, all of them by one object.
+// The shared state through which a scenario controls all simulated clients.
 #pragma once
 
 #include <cstdint>
@@ -9,13 +9,16 @@
 namespace dohle::sim {
 
 struct Control {
+  // Set by the scenario to make all clients finish.
   bool stopping = false;
+  // The number of clients whose Run() has not returned yet.
   int running = 0;
-  uint64_t pause_at_most_ms = 150;  // of a producer, between two rounds: bursts and quiet times
-  bool calm = false;                // little happens, for a long time
+  uint64_t pause_at_most_ms = 150;  // The longest pause of a producer between two rounds of requests.
+  bool calm = false;                // True during a quiet period, in which clients rarely send requests.
 };
 
-// What a client does between two things, in calm times for much longer; not past the end of either.
+// Sleeps for `duration`. During a quiet period it sleeps up to 30 times as long, but stops repeating the
+// sleep when the period ends or `control.stopping` is set.
 env::Task<void> Pause(const Control& control, absl::Duration duration);
 
 }  // namespace dohle::sim

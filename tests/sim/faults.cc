@@ -12,7 +12,7 @@ using env::SimNode;
 
 const absl::Duration kTick = absl::Milliseconds(200);
 const absl::Duration kCalmTick = absl::Seconds(2);
-// What a disk that lies has sent may be on its way for so long.
+// Corrupt data from a faulty disk may still be in flight for this long.
 const absl::Duration kLiesAreOver = absl::Seconds(10);
 
 struct DiskTarget {
@@ -51,7 +51,7 @@ void Faults::At(absl::Duration when, std::string what, Action action) {
 
 void Faults::Kill(size_t node, SimNode::Death death) {
   if (!cluster_.running(node)) return;
-  // One alone may forget what nobody else has.
+  // Only a single node may lose acknowledged data in a power cut. A cluster must keep it on other replicas.
   if (death == SimNode::Death::kPower && cluster_.size() == 1) history_.PowerCut(world_.now());
   cluster_.Crash(node, death);
 }
@@ -68,7 +68,7 @@ size_t Faults::DrawMortal() {
 void Faults::Death(absl::Duration when, SimNode::Death death) {
   const bool power = death == SimNode::Death::kPower;
   const size_t node = DrawMortal();
-  // Twice in a row: the second meets the recovery from the first.
+  // Sometimes the node dies twice, so that the second crash interrupts the recovery from the first.
   const int times = world_.random().Chance(0.3) ? 2 : 1;
   for (int i = 0; i < times; ++i) {
     const absl::Duration down = absl::Milliseconds(world_.random().Between(0, 2000));
@@ -100,7 +100,7 @@ void Faults::FullDisk(absl::Duration when) {
   when += absl::Milliseconds(world_.random().Between(500, 5000));
   At(when, fmt::format("disk of node {} has room", node),
      [this, node] { cluster_.node(node).disk().set_capacity(uint64_t{1} << 40); });
-  // Half of the time nobody starts it again: a disk that was full is used again by itself.
+  // In half of the cases the node is not restarted, because it must resume writing on its own.
   if (left % 2 == 0) return;
   At(when, fmt::format("crash of node {}", node), [this, node] { Kill(node, SimNode::Death::kProcess); });
   At(when + absl::Milliseconds(100), fmt::format("node {} starts", node), [this, node] { StartAgain(node); });
@@ -117,7 +117,7 @@ void Faults::IoErrors(absl::Duration when) {
   At(when, fmt::format("{} I/O errors on {} of node {}", fault.times, fault.pattern, node),
      [this, node, fault] { cluster_.node(node).disk().AddFault(fault); });
   when += absl::Milliseconds(world_.random().Between(200, 4000));
-  // A broker whose only log directory has failed is started again, as by any init system.
+  // An init system restarts a broker whose only log directory has failed.
   At(when, fmt::format("crash of node {}, its disk is well", node), [this, node] {
     cluster_.node(node).disk().ClearFaults();
     Kill(node, SimNode::Death::kProcess);
@@ -159,7 +159,7 @@ void Faults::Network(absl::Duration when) {
 void Faults::Cut(absl::Duration when, absl::Duration end, const std::string& one, const std::string& other) {
   env::SimNetwork& network = world_.network();
   if (one == other) {
-    // A node alone: from all others.
+    // If both hosts are the same node, it is cut off from all other nodes.
     At(when, fmt::format("{} is cut off from the other nodes", one), [this, &network, one] {
       for (size_t i = 0; i < cluster_.size(); ++i) {
         if (cluster_.host(i) != one) network.CutBothWays(one, cluster_.host(i));
@@ -182,10 +182,10 @@ void Faults::ClockJump(absl::Duration when) {
      [this, node, seconds] { cluster_.node(node).SetWallClock(absl::Seconds(seconds)); });
 }
 
-// A part of the nodes, mostly one, as an administrator does it.
+// Shuts down one node cleanly and restarts it later, as an administrator would.
 void Faults::CleanRestart(absl::Duration when) {
   const size_t node = world_.random().Below(cluster_.size());
-  // Some are down for so long that they leave every ISR, if they didn't at once.
+  // Some outages are long enough for the node to leave every ISR, even if the shutdown did not remove it.
   const absl::Duration down = absl::Milliseconds(world_.random().Between(0, 12'000));
   At(when, fmt::format("node {} is stopped cleanly for {}", node, absl::FormatDuration(down)),
      [this, node, down] { cluster_.RestartCleanly(node, down); });
@@ -201,7 +201,7 @@ void Faults::RollingRestart(absl::Duration when) {
   }
 }
 
-// Its disk is lost whole; often it has lied before.
+// Replaces the victim's disk with an empty one. In half of the cases, the disk first misdirects some writes.
 void Faults::Replacement(absl::Duration when) {
   const size_t node = options_.power_victim;
   if (world_.random().Chance(0.5)) {
@@ -226,12 +226,12 @@ void Faults::Replacement(absl::Duration when) {
      [this, node] { StartAgain(node); });
 }
 
-// What makes a leader alone: its followers are down in good order, then it loses its power.
+// Tries to leave the victim as the only in-sync replica by stopping other nodes cleanly, and then crashes it.
 void Faults::Isolation(absl::Duration when) {
   const size_t victim = options_.power_victim;
   const absl::Duration down = absl::Milliseconds(world_.random().Between(1500, 4000));
   for (size_t node = 0; node < cluster_.size(); ++node) {
-    // The quorum goes on if it can.
+    // Some nodes are spared, so that the quorum sometimes survives.
     if (node == victim || world_.random().Chance(0.4)) continue;
     At(when, fmt::format("node {} is stopped cleanly for {}", node, absl::FormatDuration(down)),
        [this, node, down] { cluster_.RestartCleanly(node, down); });
@@ -276,7 +276,7 @@ void Faults::DrawOne(absl::Duration when) {
   }
 }
 
-// How long it lasts. The clients are at work again before the next fault strikes, but for a few times.
+// Schedules a quiet period and returns its length. The clients usually resume shortly before the next fault.
 absl::Duration Faults::Calm(absl::Duration when) {
   const bool long_one = world_.random().Chance(0.125);
   const absl::Duration calm = absl::Seconds(long_one ? world_.random().Between(600, 1200)  //
@@ -289,7 +289,7 @@ absl::Duration Faults::Calm(absl::Duration when) {
 }
 
 void Faults::Draw() {
-  // No two clocks agree.
+  // Every node gets its own clock offset and drift.
   for (size_t node = 0; node < cluster_.size(); ++node) {
     const absl::Duration offset = absl::Milliseconds(world_.random().Between(-2000, 2000));
     const double drift = static_cast<double>(world_.random().Between(-50, 50)) * 1e-3;

@@ -1,7 +1,7 @@
-// Faults drawn from a seed: what goes wrong, and when. All have ended by the end of their time.
+// Injects random faults into a simulated cluster. The seed determines the faults and their times.
 //
-// Some strike after minutes in which little has happened: sessions, connections and producers have gone by
-// then, and what brokers do once in minutes has been done.
+// Some faults follow a quiet period of several minutes. By then, sessions, idle connections and producer
+// state may have expired, and the brokers have run their infrequent periodic tasks.
 #pragma once
 
 #include <functional>
@@ -17,25 +17,28 @@
 namespace dohle::sim {
 
 struct FaultOptions {
-  absl::Duration duration = absl::Seconds(30);  // without the calm minutes
+  absl::Duration duration = absl::Seconds(30);  // The length of the schedule, excluding quiet periods.
+  // Whether the schedule contains quiet periods.
   bool calm_minutes = false;
   bool power_cuts = false;
-  // Of several nodes only this one then dies at all, in whatever way: a death without a clean shutdown counts
-  // as one that may have forgotten something (KIP-966), and fewer than min.insync.replicas may do so at a
-  // time.
+  // If `power_cuts` is set, this is the only node of a cluster that shuts down uncleanly. Every unclean
+  // shutdown counts as a possible loss of data (KIP-966), and the guarantees hold only while fewer than
+  // min.insync.replicas replicas are affected.
   size_t power_victim = 0;
-  // The victim may even lose its disk for good. Then the disk may also lie before.
+  // Whether the victim may lose its disk permanently. The disk may misdirect writes shortly before that.
   bool replacement = false;
 };
 
 class Faults {
  public:
-  // The references outlive it. `clients` are the hosts that talk to the brokers, `control` what they obey.
+  // `clients` are the host names of the clients, and `control` is the object that controls them. The
+  // references must outlive this object.
   Faults(env::SimWorld& world, Cluster& cluster, History& history, Control& control,
          std::vector<std::string> clients, FaultOptions options);
-  // Runs the world for the time of the faults; when it returns all are over and every broker is started.
+  // Advances the simulation through the whole fault schedule. When the function returns, all faults have
+  // ended and every broker has been started.
   void Run();
-  // What was done, line by line.
+  // Returns the faults that were injected, one per line.
   const std::string& log() const { return log_; }
 
  private:

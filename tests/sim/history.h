@@ -1,5 +1,5 @@
-// What the clients of a simulation did and saw, and what was done to the brokers. The workload writes it, the
-// checkers read it; neither knows the other.
+// Records what the simulated clients sent and observed, and which faults affected durability. The workload
+// writes the history and the checkers read it, so neither depends on the other.
 #pragma once
 
 #include <cstdint>
@@ -17,21 +17,24 @@ namespace dohle::sim {
 
 using env::MonotonicTime;
 
-// One batch of records, sent once or (by an idempotent producer) until it is acknowledged.
+// One record batch. An idempotent producer resends it until it is acknowledged, and others send it only once.
 struct SentBatch {
   int producer = 0;
-  // Grows when the producer asks for a new id; order and repetition are promised within one.
+  // Incremented when the producer requests a new producer id. Ordering is only guaranteed within one
+  // incarnation.
   int incarnation = 0;
   bool idempotent = false;
   TopicPartition partition;
-  int64_t first = 0;  // the number of its first record, counted by the producer
+  int64_t first = 0;  // The producer's running number of the batch's first record.
   int32_t count = 0;
-  std::optional<int64_t> base_offset;  // once acknowledged; -1: the broker didn't say where
-  MonotonicTime
-      acknowledged_at;  // when the request was sent: its answer may outlive a loss of power on the wire
+  // Set when the batch is acknowledged. It is -1 if the broker did not report the offset.
+  std::optional<int64_t> base_offset;
+  // The time at which the acknowledged request was sent. The time of the response would be misleading,
+  // because a response that is in flight can arrive after a power cut.
+  MonotonicTime acknowledged_at;
 };
 
-// The value of a record says who sent it.
+// Returns the value of record `index` of `batch`. The value is unique and identifies the producer.
 std::string RecordValue(const SentBatch& batch, int32_t index);
 
 struct ReadRecord {
@@ -45,13 +48,14 @@ struct Commit {
   MonotonicTime sent_at;
   MonotonicTime acknowledged_at;
 };
+// The result of an OffsetFetch request.
 struct CommittedSeen {
-  int64_t offset = -1;  // -1: none
+  int64_t offset = -1;  // -1 means that no offset was committed.
   MonotonicTime asked_at;
   MonotonicTime seen_at;
 };
 
-// What was in a partition at the end, read from its start to its high watermark.
+// The content of a partition at the end of a run, from the log start offset to the high watermark.
 struct FinalLog {
   int64_t log_start_offset = 0;
   int64_t high_watermark = 0;
@@ -62,7 +66,7 @@ using GroupPartition = std::pair<std::string, TopicPartition>;
 
 class History {
  public:
-  // --- producers
+  // Records a batch before it is sent, and returns the index that Acknowledged() takes.
   size_t Sent(SentBatch batch) {
     batches_.push_back(std::move(batch));
     return batches_.size() - 1;
@@ -71,7 +75,7 @@ class History {
     batches_[batch].base_offset = base_offset;
     batches_[batch].acknowledged_at = now;
   }
-  // --- consumers
+  // The following three functions record the reads, the commits and the offset lookups of consumers.
   void Read(const TopicPartition& partition, int64_t offset, std::string_view value, MonotonicTime now) {
     reads_[partition].push_back({offset, std::string(value), now});
   }
@@ -81,25 +85,25 @@ class History {
   void SawCommitted(const GroupPartition& where, int64_t offset, MonotonicTime asked_at, MonotonicTime now) {
     seen_[where].push_back({offset, asked_at, now});
   }
-  // --- faults
+  // Records a power cut that may legitimately lose unflushed data.
   void PowerCut(MonotonicTime now) { power_cuts_.push_back(now); }
-  // --- the end
+  // Records the final content of a partition.
   void Final(const TopicPartition& partition, FinalLog log) { final_[partition] = std::move(log); }
-  // Something that no checker can see in the rest: the workload met an answer that may not be.
+  // Records a violation that the workload has detected itself, such as an impossible response.
   void Violation(std::string what) { violations_.push_back(std::move(what)); }
 
-  // A disk has put a write elsewhere and isn't found out yet: what is read until `until` may be anything, and
-  // says nothing of what will be there. Clients see it by the checksums.
+  // Records that a disk has misdirected a write, which the broker may not have detected yet. Reads before
+  // `until` may return corrupt data, so the consumers ignore them.
   void DiskLies(MonotonicTime until) { disk_lies_until_ = until; }
   bool DiskMayLie(MonotonicTime now) const { return now < disk_lies_until_; }
 
-  // Topics that lose nothing acknowledged when the power is cut (flush.messages=1).
+  // Marks a topic as one that loses no acknowledged records in a power cut (flush.messages=1).
   void SetDurable(const std::string& topic, bool durable) { durable_[topic] = durable; }
   bool IsDurable(const std::string& topic) const {
     const auto found = durable_.find(topic);
     return found != durable_.end() && found->second;
   }
-  // Whether what a topic held at `since` must still be there.
+  // Returns whether the records that `topic` contained at `since` are guaranteed to still exist.
   bool Promised(const std::string& topic, MonotonicTime since) const {
     return IsDurable(topic) || power_cuts_.empty() || power_cuts_.back() < since;
   }

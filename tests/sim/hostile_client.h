@@ -1,8 +1,8 @@
 // A simulated client that sends valid, implausible and malformed requests to every listener.
 //
-// The client never does what an administrator or a member of the cluster is entitled to do. It changes only
-// its own topic and groups, and it claims a member's id only together with an impossible epoch. The promises
-// that the simulation checks must therefore hold whatever this client sends.
+// The client never sends a request that would legitimately affect other clients. It changes only its own
+// topic and groups, and it uses the id of a cluster member only together with an impossible epoch. The
+// guarantees that the simulation checks must therefore hold whatever this client sends.
 #pragma once
 
 #include <cstdint>

@@ -35,8 +35,8 @@ constexpr size_t kSizePrefixBytes = 4;
 struct Request {
   kafka::client::AnyRequest message;
   int16_t version;
-  // False if a changed byte could produce a request that the sender is entitled to have carried out, and that
-  // breaks a promise to the other clients. An example is a node id that becomes the id of a voter.
+  // False if a changed byte could produce a legitimate request that breaks a guarantee for the other clients.
+  // An example is a node id that becomes the id of a voter.
   bool may_change_bytes;
 };
 

@@ -19,7 +19,8 @@ constexpr int16_t kProduceVersion = 12;
 constexpr int16_t kInitProducerIdVersion = 4;
 constexpr size_t kMostUnderWay = 3;
 
-// The id is of no use any more: a new one is needed, and what was under way may or may not be there.
+// Returns whether `error` invalidates the producer id. The batches in flight may or may not have been
+// written.
 bool EndsIncarnation(int16_t error) {
   const ErrorCode code = kafka::ErrorFromCode(error);
   return code == ErrorCode::kOutOfOrderSequenceNumber || code == ErrorCode::kInvalidProducerEpoch ||
@@ -159,7 +160,7 @@ bool Producer::Settle(const Window& window) {
       history_.Acknowledged(pending_[i].batch, outcome.base_offset, window.sent_at);
       continue;
     }
-    // What follows a failure may be refused because of it.
+    // Only the first error is meaningful, because it can cause the later batches to be rejected.
     if (!std::exchange(failed, true) && outcome.error.ok()) first_error = *outcome.error;
     left.push_back(pending_[i]);
   }

@@ -1,5 +1,6 @@
-// A producer of a simulation: one partition, small batches. Idempotent: up to three batches under way, sent
-// again until acknowledged, as Kafka's own does it. Plain: each batch once, whatever becomes of it.
+// A simulated producer that writes small batches to one partition. An idempotent producer has up to three
+// batches in flight and resends them until they are acknowledged, like Apache Kafka's producer. A
+// non-idempotent producer sends each batch once and never retries.
 #pragma once
 
 #include <deque>
@@ -19,20 +20,21 @@ struct ProducerOptions {
   bool idempotent = true;
 };
 
-// Produce v12 of one batch; `producer_id` -1: none.
+// Builds a version 12 Produce request with acks=all for `batch`. A `producer_id` of -1 disables idempotence.
 kafka::ProduceRequest ProduceRequestOf(const SentBatch& batch, int64_t producer_id, int16_t producer_epoch,
                                        int32_t base_sequence, int64_t now_ms);
 
 class Producer {
  public:
+  // `env`, `history` and `control` must outlive this object.
   Producer(env::Env& env, std::vector<env::Endpoint> brokers, History& history, Control& control,
            ProducerOptions options);
-  // Until told to stop; it is `running` as long.
+  // Produces until `control.stopping` is set. The producer is counted in `control.running` until it returns.
   env::Task<void> Run();
 
  private:
   struct Pending {
-    size_t batch;  // in the history
+    size_t batch;  // The index of the batch in the history.
     int32_t sequence;
   };
   struct Outcome {
@@ -51,7 +53,7 @@ class Producer {
   void NewBatch();
   static env::Task<void> Send(Client::ConnectionPtr connection, kafka::ProduceRequest request,
                               std::shared_ptr<Window> window, size_t index);
-  // False: the window has to be sent again.
+  // Records the acknowledgements of `window`. Returns false if any batch failed.
   bool Settle(const Window& window);
   void OnRejected(int16_t error);
   env::Task<void> SendPlain();

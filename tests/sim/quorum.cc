@@ -17,7 +17,8 @@ namespace {
 
 constexpr std::string_view kDirectory = "/data/__cluster_metadata-0";
 
-// What a snapshot says, sorted: neither when it was written nor the order of records of one kind counts.
+// Returns the records of a snapshot in sorted order, because timestamps and record order may differ between
+// nodes.
 std::vector<std::string> RecordsOf(std::string_view snapshot) {
   constexpr size_t kMostBytes = 64 << 20;
   std::vector<std::string> records;
@@ -32,7 +33,7 @@ std::vector<std::string> RecordsOf(std::string_view snapshot) {
   return records;
 }
 
-// A record that only one of them has.
+// Returns a record that is in only one of the two lists, escaped for printing.
 std::string Odd(const std::vector<std::string>& a, const std::vector<std::string>& b) {
   std::vector<std::string> odd;
   std::set_symmetric_difference(a.begin(), a.end(), b.begin(), b.end(), std::back_inserter(odd));
@@ -44,7 +45,7 @@ std::string Odd(const std::vector<std::string>& a, const std::vector<std::string
 void LeadersSeen::Look(Cluster& cluster) {
   for (size_t i = 0; i < cluster.size(); ++i) {
     if (!cluster.running(i)) continue;
-    // A disk that fails tells nothing this time.
+    // If the read fails, the node is skipped until the next sample.
     const auto content =
         cluster.node(i).env().file_system.ReadWhole(env::JoinPath(std::string(kDirectory), "quorum-state"));
     if (!content.ok()) continue;
@@ -96,8 +97,8 @@ std::vector<NodeSnapshots> ReadSnapshots(Cluster& cluster) {
 }
 
 std::string Difference(const std::vector<NodeSnapshots>& nodes) {
-  std::map<std::string, std::pair<std::string, const std::vector<std::string>*>>
-      known;  // name -> who has it, and what
+  // Maps each snapshot name to the first host that has it, and to its records.
+  std::map<std::string, std::pair<std::string, const std::vector<std::string>*>> known;
   for (const NodeSnapshots& node : nodes) {
     bool reaches = node.log_start_offset == 0;
     for (const auto& [name, records] : node.files) {

@@ -1,5 +1,4 @@
-// What the nodes of a simulation have of the metadata log, read from their disks: whether the quorum keeps
-// its promises.
+// Checks the safety of the metadata quorum by reading the files on the simulated nodes' disks.
 #pragma once
 
 #include <cstdint>
@@ -12,12 +11,13 @@
 
 namespace dohle::sim {
 
-// Looks at every `quorum-state`, now and then. Nobody may ever see two leaders of one epoch, and no node may
-// go back to an older epoch.
+// Samples the `quorum-state` file of every node. It records a violation if one epoch has two leaders, or if a
+// node returns to an older epoch.
 class LeadersSeen {
  public:
+  // Reads the file of each running node. The scenario calls this function periodically.
   void Look(Cluster& cluster);
-  // One sighting, of the node's file (a node with a new disk is another one). Pure.
+  // Checks one observed state. `host` must be a new name after the node's disk has been replaced.
   void Note(const std::string& host, const raft::ElectionState& seen);
   const std::vector<std::string>& violations() const { return violations_; }
   size_t leaders() const { return leaders_.size(); }
@@ -28,20 +28,21 @@ class LeadersSeen {
     std::string seen_at;
   };
   std::map<LeaderEpoch, Leader> leaders_;
-  std::map<std::string, LeaderEpoch> epochs_;    // the newest of each host
-  std::map<std::string, std::string> contents_;  // of each file, as last seen
+  std::map<std::string, LeaderEpoch> epochs_;    // The highest epoch of each host.
+  std::map<std::string, std::string> contents_;  // The last observed file content of each host.
   std::vector<std::string> violations_;
 };
 
 // The records of one node's snapshots, by file name.
 struct NodeSnapshots {
   std::string host;
-  int64_t log_start_offset = 0;  // of the batches that it has
+  int64_t log_start_offset = 0;  // The base offset of the first batch in the node's metadata log.
   std::map<std::string, std::vector<std::string>> files;
 };
 std::vector<NodeSnapshots> ReadSnapshots(Cluster& cluster);
-// A log that begins behind offset 0 needs a snapshot that reaches its beginning, and snapshots of one name
-// say the same everywhere. What isn't so, in a sentence; empty: nothing. Pure.
+// Checks that every log that starts above offset 0 has a snapshot that reaches its start, and that snapshots
+// with the same name have the same records on all nodes. Returns a description of the first violation, or an
+// empty string if there is none.
 std::string Difference(const std::vector<NodeSnapshots>& nodes);
 
 }  // namespace dohle::sim

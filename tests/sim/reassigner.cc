@@ -40,7 +40,7 @@ env::Task<void> Reassigner::Run() {
     topic.name = kafka::Text::Copy(which.topic);
     auto& partition = topic.partitions.emplace_back();
     partition.partition_index = which.partition.value();
-    // Whether it is done or refused shows in the end: every replica that there is then must be in sync.
+    // The response is ignored, because the final check requires all replicas to be in sync either way.
     if (env_.random.Below(4) != 0) partition.replicas = DrawReplicas();
     (void)co_await client_.Call<kafka::AlterPartitionReassignmentsResponse>(Whom::Any(), std::move(request),
                                                                             0);

@@ -1,4 +1,5 @@
-// Moves partitions of a simulation from brokers to brokers (KIP-455), and calls it off now and then.
+// A simulated client that reassigns partitions to random brokers (KIP-455), and sometimes cancels a
+// reassignment.
 #pragma once
 
 #include <vector>
@@ -9,18 +10,18 @@
 namespace dohle::sim {
 
 struct ReassignerOptions {
-  std::vector<TopicPartition> partitions;  // that it moves
-  int32_t brokers = 1;                     // their ids are 1 to this
+  std::vector<TopicPartition> partitions;  // The partitions that may be reassigned.
+  int32_t brokers = 1;                     // The number of brokers, whose ids start at 1.
 };
 
 class Reassigner {
  public:
   Reassigner(env::Env& env, std::vector<env::Endpoint> brokers, Control& control, ReassignerOptions options);
-  // Until told to stop.
+  // Sends requests until `control.stopping` is set.
   env::Task<void> Run();
 
  private:
-  // Between two and three of the brokers, in any order.
+  // Returns two or three distinct broker ids in random order.
   std::vector<int32_t> DrawReplicas();
 
   env::Env& env_;

@@ -59,7 +59,7 @@ std::string Difference(const std::vector<ReplicaLog>& replicas, int64_t high_wat
   if (replicas.empty()) return "";
   const ReplicaLog& one = replicas.front();
   for (const ReplicaLog& other : replicas) {
-    // Retention may have cut the logs at different places.
+    // Retention may have given the replicas different log start offsets.
     const int64_t from = std::max(one.batches.empty() ? 0 : one.batches.begin()->first,
                                   other.batches.empty() ? 0 : other.batches.begin()->first);
     auto a = one.batches.lower_bound(from);

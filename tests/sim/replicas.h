@@ -1,5 +1,5 @@
-// What the brokers of a simulation have on their disks: whether the replicas of a partition agree below the
-// high watermark, byte for byte.
+// Reads the logs from the disks of the simulated brokers, and checks that the replicas of a partition are
+// identical byte for byte below the high watermark.
 #pragma once
 
 #include <cstdint>
@@ -19,13 +19,13 @@ struct ReplicaLog {
   int64_t end_offset() const;
 };
 
-// Of the nodes that run and hold `partition`.
+// Returns the log of `partition` from each running node that has a replica of it.
 std::vector<ReplicaLog> ReadReplicas(Cluster& cluster, const TopicPartition& partition);
 
-// Whether all of them reach `offset`.
+// Returns whether the log end offset of every replica is at least `offset`.
 bool AllReach(const std::vector<ReplicaLog>& replicas, int64_t offset);
 
-// What differs below `high_watermark`, in a sentence; empty: nothing. Pure.
+// Returns a description of the first difference below `high_watermark`, or an empty string if there is none.
 std::string Difference(const std::vector<ReplicaLog>& replicas, int64_t high_watermark);
 
 }  // namespace dohle::sim

@@ -28,20 +28,21 @@
 namespace dohle::sim {
 namespace {
 
-// After the last fault everything is served again within this time. Sessions of members that are gone,
-// time-outs of requests that were cut off and a restart are in it.
+// The cluster must serve everything again within this time after the last fault. This allows for the session
+// timeouts of lost group members, the timeouts of interrupted requests, and a restart.
 const absl::Duration kServedAgainWithin = absl::Seconds(60);
-// A clean stop is bounded, whether a controller answers or not.
+// A clean shutdown must complete within this time, even if no controller responds.
 const absl::Duration kStoppedWithin = absl::Seconds(60);
 constexpr int kPartitionsOfTopic = 2;
-constexpr int kProbe = 1000;  // the producer's number of those that ask whether it works again
+constexpr int kProbe = 1000;  // The producer number of the records that probe for recovery.
 
-// "orders" has flush.messages=1; "pairs" has two replicas, of which min.insync.replicas needs both.
+// "orders" has flush.messages=1. "pairs" has two replicas, so min.insync.replicas requires both of them.
 constexpr std::array<const char*, 3> kTopics{"orders", "plain", "pairs"};
 
 const TopicPartition kMetadataPartition{"__cluster_metadata", PartitionIndex(0)};
 
-// The first replica that isn't in sync, in a sentence; empty: there is none.
+// Describes the first partition that has no leader or an incomplete ISR. Returns an empty string if there is
+// none.
 std::string LackingReplica(const kafka::MetadataResponse& metadata) {
   for (const auto& topic : metadata.topics) {
     for (const auto& partition : topic.partitions) {
@@ -74,7 +75,7 @@ class Run {
     }
   }
   ~Run() {
-    // The coroutines of the clients look at what is destroyed here.
+    // The clients' coroutines refer to members of this object, so they must be destroyed first.
     for (env::SimNode* node : client_nodes_) node->Crash(env::SimNode::Death::kPower);
     hostile_node_.Crash(env::SimNode::Death::kPower);
   }
@@ -116,7 +117,7 @@ class Run {
   std::vector<std::unique_ptr<Producer>> producers_;
   std::vector<std::unique_ptr<Consumer>> consumers_;
   std::unique_ptr<Admin> admin_;
-  std::unique_ptr<Reassigner> reassigner_;  // null: nothing moves in this run
+  std::unique_ptr<Reassigner> reassigner_;  // Null if this run has no reassignments.
   std::unique_ptr<QuorumAdmin> quorum_admin_;
   std::unique_ptr<HostileClient> hostile_client_;
   std::unique_ptr<Client> looker_;
@@ -127,7 +128,7 @@ class Run {
   bool looked_ = false;
 };
 
-// A cluster's shape is a matter of the seed, too.
+// Chooses the remaining cluster options from the seed.
 ClusterOptions Run::Drawn(ClusterOptions options) {
   options.flush_every_message = flush_every_message_;
   if (options.nodes < 2) return options;
@@ -142,7 +143,7 @@ bool Run::RunUntil(const std::function<bool()>& done, absl::Duration limit) {
   const env::MonotonicTime end = world_.now() + limit;
   while (!done() && world_.now() < end) {
     const env::MonotonicTime slice = world_.now() + absl::Milliseconds(200);
-    // It leaves the time where the last event was.
+    // RunUntil() stops the clock at the last event, so the rest of the slice is run separately.
     if (!world_.RunUntil(done, slice - world_.now())) world_.RunFor(slice - world_.now());
     cluster_.Tend();
   }
@@ -171,15 +172,15 @@ env::Task<void> Run::SetUp() {
   set_up_ = true;
 }
 
-// A crowd finds some bugs, quiet others; real clusters have both.
+// Changes the produce rate at random times, because some bugs need bursts and others need idle periods.
 void Run::ChangeTempo() {
   struct Tempo {
     uint64_t pause_at_most_ms;
     int64_t shortest_ms;
     int64_t longest_ms;
   };
-  // Short crowds: without any one of the rules of replication a broken promise is found in three quarters of
-  // the time that crowds of several seconds take.
+  // The bursts are short. With a replication rule disabled, short bursts find a violation in three quarters
+  // of the time that bursts of several seconds need.
   constexpr std::array<Tempo, 4> kTempi{
       Tempo{50, 50, 400}, {600, 200, 2000}, {3000, 500, 8000}, {10'000, 500, 8000}};
   const Tempo& tempo = kTempi[world_.random().Below(kTempi.size())];
@@ -220,10 +221,11 @@ void Run::StartWorkload() {
   if (cluster_.options().dynamic_quorum) {
     QuorumAdminOptions options;
     options.controllers = cluster_.controller_endpoints();
-    // Whoever else is gone, the others must do without the one that loses its disk.
+    // The quorum must keep a majority without the node that loses its disk, even if another voter is down.
     if (power_cuts_) options.fewest_voters = 4;
     quorum_admin_ = std::make_unique<QuorumAdmin>(client(1), brokers, control_, options);
-    env::Spawn(*client(1).executors.front(), quorum_admin_->Run());  // who mends it in the end, too
+    // It also restores the quorum at the end.
+    env::Spawn(*client(1).executors.front(), quorum_admin_->Run());
   }
 }
 
@@ -302,7 +304,7 @@ env::Task<void> Run::LookAtEverything() {
   for (const TopicPartition& partition : all) co_await Probe(partition);
   for (const TopicPartition& partition : all) co_await ReadAll(partition);
   for (const TopicPartition& partition : all) co_await ReadCommitted(partition);
-  // Whoever answers may still be behind the quorum: what differs must not stay so.
+  // The responding broker may lag behind the quorum, so a difference is only an error if it persists.
   for (;;) {
     const auto differences = co_await CompareWithModel(looker_.get(), &model_);
     if (differences.ok() && differences->empty()) break;
@@ -316,7 +318,7 @@ env::Task<void> Run::LookAtEverything() {
   looked_ = true;
 }
 
-// Every controller votes again.
+// Waits until every controller is a voter again.
 env::Task<void> Run::AwaitVoters() {
   if (quorum_admin_ == nullptr) co_return;
   for (;;) {
@@ -327,7 +329,7 @@ env::Task<void> Run::AwaitVoters() {
   }
 }
 
-// Every replica of every partition is in sync again.
+// Waits until every replica of every partition is in sync again.
 env::Task<void> Run::AwaitFullIsr() {
   for (;;) {
     kafka::MetadataRequest request;
@@ -358,7 +360,7 @@ env::Task<void> Run::AskForQuorum() {
   }
 }
 
-// Whether every replica has what its partition's final log has.
+// Returns whether every replica has reached the high watermark of its partition's final log.
 bool Run::ReplicasHaveAll() {
   for (const auto& [partition, log] : history_.final_logs()) {
     const std::vector<ReplicaLog> replicas = ReadReplicas(cluster_, partition);
@@ -376,7 +378,7 @@ bool Run::MetadataIsEverywhere() {
   return logs.size() == cluster_.size() && AllReach(logs, metadata_high_watermark_);
 }
 
-// Looked at now and then only: it reads all that there is.
+// Polls `complete` at intervals instead of after every event, because it reads all logs.
 void Run::AwaitReplicas(const std::function<bool()>& complete) {
   const env::MonotonicTime end = world_.now() + kServedAgainWithin;
   while (!complete()) {
@@ -454,7 +456,7 @@ RunResult Run::Execute() {
   faults.Run();
   world_.RunFor(absl::Seconds(1));
   control_.stopping = true;
-  // Whatever was acknowledged meets one more death.
+  // One more crash tests that everything that was acknowledged survives recovery.
   for (size_t i = 0; i < cluster_.size(); ++i) {
     if (!cluster_.running(i)) continue;
     const bool power = power_cuts_ && i == options.power_victim;

@@ -1,4 +1,5 @@
-// One run of the simulation: a cluster, clients and faults drawn from a seed, then a look at everything.
+// Runs one simulation. A seed determines the cluster, the workload and the faults. After the faults have
+// ended, the scenario checks all guarantees.
 #pragma once
 
 #include <cstdint>
@@ -12,16 +13,17 @@ namespace dohle::sim {
 
 struct RunResult {
   std::vector<std::string> violations;
-  uint64_t trace = 0;   // the same for the same seed
-  std::string faults;   // what was done, line by line
-  std::string summary;  // how much was done
+  uint64_t trace = 0;   // A hash of the run, which is identical for identical seeds.
+  std::string faults;   // The injected faults, one per line.
+  std::string summary;  // Statistics about the workload.
   absl::Duration simulated;
 };
 
-// Whether there are minutes between the faults in which little happens (faults.h).
+// Whether quiet periods of several minutes occur between the faults (see faults.h).
 enum class CalmMinutes { kNever, kNowAndThen };
 
-// A cluster of brokers; what it is like, what is done with it and what goes wrong is drawn.
+// Runs the simulation for `seed` on a cluster of `options.nodes` brokers. The seed overrides some of the
+// other options, such as the type of the quorum.
 RunResult RunSeed(uint64_t seed, ClusterOptions options, CalmMinutes calm = CalmMinutes::kNowAndThen);
 
 }  // namespace dohle::sim

@@ -1,5 +1,5 @@
-// What finds nothing proves nothing: without any one of the rules of replication the simulation must find a
-// broken promise.
+// Checks that the simulation can detect bugs. Each test disables one safety rule of replication or of the
+// quorum, and the simulation must then find a violation.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -20,7 +20,8 @@
 namespace dohle::sim {
 namespace {
 
-// A broken promise that only a long search finds is as good as none. Of a core's time, not of the clock's.
+// The limit on the search, in seconds of processor time. A violation that needs a longer search would rarely
+// be found in practice.
 constexpr double kMostSeconds = kSanitized ? 1200 : 60;
 constexpr double kMostSecondsOnDemand = 20 * kMostSeconds;
 
@@ -59,7 +60,7 @@ void Search(const Lack& lack, double most_seconds) {
   }
 }
 
-TEST_P(RulesAreNeeded, TheSimulationSeesTheLack) { Search(GetParam(), kMostSeconds); }
+TEST_P(RulesAreNeeded, SimulationDetectsDisabledRule) { Search(GetParam(), kMostSeconds); }
 
 std::string NameOf(const testing::TestParamInfo<Lack>& lack) { return lack.param.of; }
 
@@ -77,10 +78,10 @@ INSTANTIATE_TEST_SUITE_P(
                     Lack{"Majority", 4, {&metadata::g_rules.majority}}),
     NameOf);
 
-// Not found yet: looked for on demand.
+// The simulation has not detected the absence of these rules yet, so the search runs only on request.
 class RulesToBeFound : public RulesAreNeeded {};
 
-TEST_P(RulesToBeFound, TheSimulationSeesTheLack) {
+TEST_P(RulesToBeFound, SimulationDetectsDisabledRule) {
   if (std::getenv("DOHLE_SIM_ALL_RULES") == nullptr) GTEST_SKIP() << "DOHLE_SIM_ALL_RULES=1 looks for it";
   Search(GetParam(), kMostSecondsOnDemand);
 }

@@ -1,8 +1,11 @@
-// The whole broker in a simulated world, alone and as clusters of two to seven nodes. In place of the few
-// seeds of every day DOHLE_SIM_SEEDS=n runs n of each, DOHLE_SIM_SECONDS=s as many as s seconds hold, counted
-// from DOHLE_SIM_FIRST (`make sim` gives a fresh one). DOHLE_SIM_NODES=n: only clusters of n nodes.
-// DOHLE_SIM_JOBS=n: so many seeds at a time, each in a process of its own. DOHLE_SEED=s repeats one run and
-// says all that was done.
+// Runs the whole broker in a simulated world, as a single node and in clusters of two to seven nodes. By
+// default, only a few seeds run. These environment variables change that:
+//  - DOHLE_SIM_SEEDS=n runs n seeds for each cluster size.
+//  - DOHLE_SIM_SECONDS=s runs as many seeds as fit into s seconds.
+//  - DOHLE_SIM_FIRST=n sets the first seed. `make sim` chooses a new one each time.
+//  - DOHLE_SIM_NODES=n runs only clusters of n nodes.
+//  - DOHLE_SIM_JOBS=n runs n seeds in parallel, in separate processes.
+//  - DOHLE_SEED=s repeats the run of one seed, with debug logging and a list of its faults.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -37,7 +40,7 @@ using Clock = std::chrono::steady_clock;
 uint64_t g_seed = 0;
 int g_nodes = 1;
 
-// A broken invariant aborts: which seed it was must be known then, too.
+// Prints the seed on SIGABRT, so that a failed invariant check can be reproduced.
 void SayTheSeed(int) {
   std::fprintf(stderr, "aborted; repeat with DOHLE_SIM_NODES=%d DOHLE_SEED=%llu tests/run sim_test\n",
                g_nodes, static_cast<unsigned long long>(g_seed));
@@ -68,14 +71,14 @@ class SimTest : public testing::TestWithParam<Size> {
  protected:
   SimTest() { SetUpLog(); }
   void SetUp() override {
-    // One seed is that of one size: a node alone unless it is said.
+    // DOHLE_SEED runs only one cluster size, which is a single node unless DOHLE_SIM_NODES is set.
     const uint64_t every = NumberFromEnvironment("DOHLE_SEED") ? 1 : static_cast<uint64_t>(GetParam().nodes);
     if (NumberFromEnvironment("DOHLE_SIM_NODES").value_or(every) != static_cast<uint64_t>(GetParam().nodes))
       GTEST_SKIP();
   }
 };
 
-// Which seeds, and until when.
+// The range of seeds to run, and an optional deadline.
 struct Extent {
   uint64_t first = 1;
   uint64_t seeds = 1;
@@ -104,15 +107,16 @@ std::string Describe(uint64_t seed, int nodes, const RunResult& result) {
                             result.faults, result.summary, nodes, seed);
 }
 
-// What one process has run.
+// The results of the seeds that one process has run.
 struct Share {
   uint64_t runs = 0;
   double simulated_s = 0;
   double core_s = 0;
-  std::string failure;  // of the first seed that failed: no other is run after it
+  std::string failure;  // The report of the first failed seed, after which the process stops.
 };
 
-// Every `jobs`th seed from `first` on, until there is none left, no time left, or one has failed.
+// Runs every `jobs`th seed of `extent`, starting at index `first`. Stops at the deadline or at the first
+// failure.
 Share RunShare(const Extent& extent, int nodes, uint64_t first, uint64_t jobs) {
   Share share;
   const double before_s = ProcessorSeconds();
@@ -130,8 +134,8 @@ Share RunShare(const Extent& extent, int nodes, uint64_t first, uint64_t jobs) {
   return share;
 }
 
-// A process of its own for a share: where a process has a second thread each reference count and each mutex
-// is a locked instruction.
+// Runs a share of the seeds in a child process. Threads would be slower, because a second thread makes every
+// reference count and mutex operation use a locked instruction.
 class OtherShare {
  public:
   explicit OtherShare(const std::function<Share()>& run) {
@@ -149,7 +153,7 @@ class OtherShare {
     std::fclose(output_);
     ::_exit(0);
   }
-  // Waits for its end.
+  // Waits for the child process and returns its results.
   Share Take() {
     Share share;
     const int read = std::fscanf(output_, "%lu %lf %lf", &share.runs, &share.simulated_s, &share.core_s);
@@ -190,16 +194,16 @@ void Search(const Extent& extent, int nodes, uint64_t jobs) {
       all.simulated_s / all.core_s);
 }
 
-TEST_P(SimTest, PromisesAreKept) {
+TEST_P(SimTest, GuaranteesHoldUnderFaults) {
   const Extent extent = ExtentOf(GetParam());
-  // Tests run beside each other; who searches for long has the machine.
+  // Ordinary test runs share the machine with other tests, so only a timed search uses all cores.
   const uint64_t jobs = extent.end ? std::max(1U, std::thread::hardware_concurrency()) : 1;
   Search(extent, GetParam().nodes,
          std::max<uint64_t>(1, NumberFromEnvironment("DOHLE_SIM_JOBS").value_or(jobs)));
 }
 
 TEST_P(SimTest, ASeedIsARun) {
-  // What holds for three holds for more.
+  // Clusters of up to three nodes are enough to show that runs are deterministic.
   if (NumberFromEnvironment("DOHLE_SEED") || GetParam().nodes > 3) GTEST_SKIP();
   const int nodes = GetParam().nodes;
   std::set<uint64_t> traces;
@@ -210,8 +214,8 @@ TEST_P(SimTest, ASeedIsARun) {
   }
 }
 
-// Each has found a bug once.
-TEST(SeedsThatFoundTest, FindNothingAnyMore) {
+// Each of these seeds has revealed a bug in the past.
+TEST(SeedsThatFoundTest, FindNoViolations) {
   if (NumberFromEnvironment("DOHLE_SEED") || NumberFromEnvironment("DOHLE_SIM_NODES")) GTEST_SKIP();
   SetUpLog();
   struct Found {
@@ -234,7 +238,7 @@ TEST(SeedsThatFoundTest, FindNothingAnyMore) {
               "a reassignment left one replica in sync, the others with what was acknowledged went"},
         Found{3, 1913064543, "a segment's log was missing after a power cut, its indexes weren't"},
         Found{4, 1797612211, "a leader that had handed over told consumers that there is no such offset"}}) {
-    // They ran without the minutes between faults, which draw from the seed.
+    // These seeds were found without quiet periods, which would change the sequence of random numbers.
     const RunResult result = RunOne(found.seed, found.nodes, CalmMinutes::kNever);
     for (const std::string& violation : result.violations) {
       ADD_FAILURE() << found.bug << "; " << violation << "\nrepeat with DOHLE_SIM_NODES=" << found.nodes

@@ -11,7 +11,8 @@ namespace {
 
 using kafka::ApiKey;
 
-// Those that brokers send on their own account. What they forward is their clients' to repeat.
+// The requests that brokers originate themselves. Forwarded requests are excluded, because only their clients
+// may repeat them.
 constexpr std::array kRepeated{ApiKey::kFetch,
                                ApiKey::kListOffsets,
                                ApiKey::kOffsetForLeaderEpoch,

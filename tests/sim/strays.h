@@ -1,5 +1,5 @@
-// Requests between the brokers of a simulation that come twice, the second time late: behind newer ones, and
-// perhaps after their sender's death.
+// Duplicates requests between simulated brokers. The duplicate is delayed, so it can arrive after newer
+// requests or after its sender has died.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +14,10 @@ namespace dohle::sim {
 
 class Strays {
  public:
-  // Both outlive the network's last message.
+  // Observes the network of `world`, which must outlive this object and the last delayed message.
   Strays(env::SimWorld& world, const Cluster& cluster);
   ~Strays();
-  // Of a request to come once more.
+  // Sets the probability that a request is duplicated.
   void set_chance(double chance) { chance_ = chance; }
 
  private:
@@ -27,7 +27,7 @@ class Strays {
   env::SimWorld& world_;
   std::set<std::string> hosts_;
   double chance_ = 0;
-  std::map<uint64_t, std::string> begun_;  // by connection: a request of which not all is written yet
+  std::map<uint64_t, std::string> begun_;  // The incomplete request of each connection.
 };
 
 }  // namespace dohle::sim

@@ -48,7 +48,8 @@ env::Task<bool> QuorumAdmin::Mend() {
   const std::optional<Partition> quorum = co_await Describe();
   if (!quorum) co_return false;
   for (const Replica& voter : quorum->current_voters) {
-    // Who fetches under the same id, and later than the voter, has taken its place.
+    // An observer with the same id and a more recent fetch is the same node with a new disk, so the voter is
+    // obsolete.
     for (const Replica& observer : quorum->observers) {
       if (observer.replica_id != voter.replica_id ||
           observer.last_fetch_timestamp <= voter.last_fetch_timestamp) {

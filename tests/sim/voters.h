@@ -1,5 +1,5 @@
-// The administrator of a simulation's metadata quorum (KIP-853): takes voters out, and lets every controller
-// in that isn't one, also those that came back with another disk.
+// A simulated administrator of the metadata quorum (KIP-853). It removes random voters, and adds every
+// controller that is not a voter, including controllers that have restarted with a new disk.
 #pragma once
 
 #include <optional>
@@ -12,17 +12,18 @@
 namespace dohle::sim {
 
 struct QuorumAdminOptions {
-  std::vector<env::Endpoint> controllers;  // of node 1, 2, …
-  size_t fewest_voters = 2;                // it takes nobody out of so few
+  std::vector<env::Endpoint> controllers;  // The controller listeners of the nodes, starting with id 1.
+  // No random voter is removed from a quorum of this size or smaller.
+  size_t fewest_voters = 2;
 };
 
 class QuorumAdmin {
  public:
   QuorumAdmin(env::Env& env, std::vector<env::Endpoint> brokers, Control& control,
               QuorumAdminOptions options);
-  // Until told to stop.
+  // Changes the quorum until `control.stopping` is set.
   env::Task<void> Run();
-  // One step towards a quorum of all controllers. True: nothing is left to do.
+  // Takes one step towards a quorum in which all controllers are voters. Returns true if they already are.
   env::Task<bool> Mend();
 
  private:
