@@ -24,7 +24,7 @@ int CompressionLevel(const LogConfig& config, kafka::Codec codec) {
   }
 }
 
-// The header alone, as DefaultRecordBatch.writeEmptyHeader leaves it.
+// Appends a copy of `batch` that has no records, as Kafka's DefaultRecordBatch.writeEmptyHeader does.
 void AppendEmptied(std::string_view batch, std::string& out) {
   constexpr int16_t kKeptBits = kafka::kLogAppendTimeBit | kafka::kTransactionalBit | kafka::kControlBit;
   std::string header(batch.substr(0, kBatchHeaderBytes));
@@ -65,6 +65,8 @@ bool BatchCleaner::Keeps(const BatchHeader& header, const kafka::Record& record)
   return !horizon || round_.now_ms < *horizon;
 }
 
+// Returns true if the batch must be kept even without records. A replica that rebuilds its producer state
+// from the log needs the last sequence number and the epoch of every producer.
 bool BatchCleaner::MustStay(const BatchHeader& header) const {
   if (header.next_offset() == round_.round_end) return true;
   if (!header.has_producer()) return false;
@@ -117,7 +119,8 @@ Status BatchCleaner::Rebuild(const BatchHeader& header, std::string_view batch, 
     }
     if (!reader->status().ok()) return Corrupt(header, reader->status());
   }
-  // Else a producer's next batch would look out of order.
+  // The batch keeps its last offset, from which its last sequence number is derived. Otherwise, the
+  // producer's next batch would appear to be out of order.
   builder.ExtendTo(header.last_offset());
   DOHLE_ASSIGN_OR_RETURN(const std::string rebuilt, builder.Build());
   out += rebuilt;

@@ -1,6 +1,11 @@
-// What the cleaner leaves of one batch. Pure. Kafka's Cleaner.cleanInto with MemoryRecords.filterTo: offsets,
-// sequences and the codec stay; tombstones and markers get a delete horizon (KIP-534) when they are met first
-// and go once that has passed; the last batch of a producer stays, without records if need be.
+// Decides which records of one batch survive compaction, and rewrites the batch accordingly. It performs no
+// I/O.
+//
+// The rules are those of Kafka's Cleaner.cleanInto and MemoryRecords.filterTo:
+// - Offsets, sequence numbers and the codec are preserved.
+// - A tombstone, or a transaction marker whose records were all removed, gets a delete horizon when the
+//   cleaner first sees it (KIP-534). It is removed after the horizon has passed.
+// - The last batch of each producer is kept, even if it has no records left.
 #pragma once
 
 #include <cstdint>
@@ -18,37 +23,45 @@
 
 namespace dohle::storage {
 
-// The last thing that the log knows of a producer that hasn't expired.
+// The most recent write of a producer whose state has not expired.
 struct LastRecord {
-  Offset last_data_offset{-1};  // -1: it ended with a marker
+  // The last offset of the producer's last data batch, or -1 if the log knows only a marker for this epoch.
+  Offset last_data_offset{-1};
   ProducerEpoch epoch{-1};
 };
 using LastRecords = absl::flat_hash_map<ProducerId, LastRecord>;
 
-// No batch that a broker takes grows larger when it is decompressed: what does is broken.
+// The limit for the decompressed size of a stored batch. The broker accepts no larger batch, so a batch that
+// exceeds the limit is corrupt.
 inline constexpr size_t kMaxDecompressedBytes = INT32_MAX;
 
-// `batch`, or a new one of the same records, held by `made`: earlier builds took LZ4 from producers that no
-// Java client reads, nor RecordReader. A corrupt batch stays as it is.
+// Returns `batch`, or an equivalent batch if `batch` uses LZ4 with dependent blocks. Earlier versions of the
+// broker accepted that format from producers, although neither the Java client nor RecordReader can read it.
+// The equivalent batch is stored in `made`, and the result then points into that string. A corrupt batch is
+// returned unchanged.
 std::string_view ReadableBatch(std::string_view batch, std::string& made);
 
+// Filters the batches of a log, which the caller passes in offset order. This class is not thread-safe.
 class BatchCleaner {
  public:
-  // All outlive the cleaner. `latest_offset`: what lies past it isn't in the map, and stays. `round_end`: the
-  // batch that ends there stays, so that the log doesn't forget where it was.
+  // The parameters of one round of compaction. The referenced objects must outlive the cleaner.
   struct Round {
     const OffsetMap& map;
+    // The last offset that `map` covers. All later records are kept.
     Offset latest_offset;
     const LastRecords& last_records;
     const LogConfig& config;
+    // The batch that ends just before this offset is kept even if it is empty, so that the log still shows
+    // how far its offsets reach.
     Offset round_end;
     int64_t now_ms;
   };
+  // `transactions` must outlive the cleaner.
   BatchCleaner(const Round& round, CleanedTransactions& transactions)
       : round_(round), transactions_(transactions) {}
 
-  // Appends what stays of `batch` (whole) to `out`: nothing, the batch as it is, or a new one over the same
-  // offsets. kDataLoss if the batch is corrupt.
+  // Compacts the complete batch `batch` and appends the result to `out`. The result is nothing, the unchanged
+  // batch, or a new batch that covers the same offsets. Returns kDataLoss if the batch is corrupt.
   Status Clean(std::string_view batch, std::string& out);
 
  private:

@@ -1,5 +1,5 @@
-// The header of a stored record batch as plain numbers: what the log keeps at hand while it indexes, checks
-// and replays batches without touching records. kafka::RecordBatchView knows the format.
+// Defines the decoded header of a stored record batch. The log uses it to index, check and replay batches
+// without reading their records. The binary format is implemented by kafka::RecordBatchView.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@
 namespace dohle::storage {
 
 inline constexpr size_t kBatchHeaderBytes = kafka::kBatchHeaderSize;
+// The size of the base offset and the length field, which the length does not include.
 inline constexpr size_t kBatchOverheadBytes = kafka::kBatchPrefixSize;
 
 struct BatchHeader {
@@ -28,6 +29,7 @@ struct BatchHeader {
   int32_t base_sequence = 0;
   int32_t record_count = 0;
 
+  // Returns the size of the whole batch in bytes.
   int64_t size() const { return int64_t{length} + static_cast<int64_t>(kBatchOverheadBytes); }
   Offset last_offset() const { return base_offset + last_offset_delta; }
   Offset next_offset() const { return base_offset + last_offset_delta + 1; }
@@ -37,18 +39,20 @@ struct BatchHeader {
   bool control() const { return (attributes & 32) != 0; }
   bool has_delete_horizon() const { return (attributes & 64) != 0; }  // KIP-534
   bool has_producer() const { return producer_id.value() >= 0; }
-  // Sequences wrap from INT32_MAX to 0.
+  // Returns the sequence number of the last record, or -1 if the batch has none. Sequence numbers wrap from
+  // INT32_MAX to 0.
   int32_t last_sequence() const {
     return base_sequence < 0 ? -1 : kafka::AddToSequence(base_sequence, last_offset_delta);
   }
-  // Whether this can be the header of a stored v2 batch at all. Says nothing about the content.
+  // Returns true if this could be the header of a stored batch of format v2. It does not check the records or
+  // the CRC.
   bool plausible() const {
     return magic == kafka::kBatchMagic && size() >= static_cast<int64_t>(kBatchHeaderBytes) &&
            base_offset.value() >= 0 && last_offset_delta >= 0;
   }
 };
 
-// `bytes` has at least kBatchHeaderBytes.
+// Decodes the header at `bytes`, which must point to at least kBatchHeaderBytes bytes.
 inline BatchHeader DecodeBatchHeader(const char* bytes) {
   const kafka::RecordBatchView view(std::string_view(bytes, kBatchHeaderBytes));
   BatchHeader header;
@@ -67,7 +71,7 @@ inline BatchHeader DecodeBatchHeader(const char* bytes) {
   return header;
 }
 
-// `batch` is whole.
+// Returns true if the CRC of `batch` is correct. `batch` must be complete.
 inline bool BatchCrcMatches(std::string_view batch) { return kafka::RecordBatchView(batch).CrcMatches(); }
 
 }  // namespace dohle::storage

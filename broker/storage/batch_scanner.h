@@ -1,5 +1,5 @@
-// Walks the batch headers of a segment file without reading the records between them. Small batches are
-// served out of one read of a page; large ones cost one read each.
+// Iterates over the batch headers of a segment file without reading the records between them. One read covers
+// the headers of several small batches, whereas each large batch costs a read of its own.
 #pragma once
 
 #include <array>
@@ -11,15 +11,17 @@
 
 namespace dohle::storage {
 
+// This class is not thread-safe.
 class BatchScanner {
  public:
-  // `file` outlives the scanner. Scans [position, limit). With `may_block` unset it answers kUnavailable
-  // rather than wait for the device.
+  // Scans the bytes [position, limit) of `file`, which must outlive the scanner. If `may_block` is false,
+  // Next() returns kUnavailable when a header is not in the page cache.
   BatchScanner(const env::File& file, uint64_t position, uint64_t limit, bool may_block = true)
       : file_(file), next_(position), limit_(limit), may_block_(may_block) {}
 
-  // True: header() and position() are those of the next batch. False: the limit is reached. kDataLoss: what
-  // stands at position() is no whole batch.
+  // Advances to the next batch, which header() and position() then describe. Returns false at the limit.
+  // Returns kDataLoss if the bytes at position() are not a plausible batch that ends within the limit. It
+  // does not check CRCs.
   StatusOr<bool> Next();
   const BatchHeader& header() const { return header_; }
   uint64_t position() const { return position_; }

@@ -18,7 +18,8 @@ constexpr int16_t kFirstZstdVersion = 7;
 constexpr size_t kMaxRecordErrors = 100;
 constexpr size_t kShownRecordErrors = 3;
 constexpr int8_t kCurrentMagic = 2;
-constexpr int32_t kLeastLength = 14;  // of any format: LegacyRecord.RECORD_OVERHEAD_V0
+// The minimum length of a batch in any format, which is Kafka's LegacyRecord.RECORD_OVERHEAD_V0.
+constexpr int32_t kLeastLength = 14;
 
 using kafka::RecordBatchView;
 
@@ -75,19 +76,21 @@ void Fail(ValidationResult& result, ValidationError error, std::string message) 
   result.message = std::move(message);
 }
 
-// What Kafka's LogValidator finds, which runs while the records are appended.
+// Records an error that Kafka's LogValidator detects during the append. Kafka's response to such an error
+// contains the log start offset.
 void FailInLog(ValidationResult& result, ValidationError error, std::string message) {
   Fail(result, error, std::move(message));
   result.log_start_is_answered = true;
 }
 
-// Bytes that Kafka can't even take for a batch. It says why.
+// Records that the bytes cannot be parsed as a batch at all. Kafka's response then contains the message.
 void FailFraming(ValidationResult& result, std::string message) {
   Fail(result, ValidationError::kCorruptMessage, std::move(message));
   result.message_is_answered = true;
 }
 
-// One whole batch of format v2 and nothing behind it.
+// Returns the batch if `bytes` contain exactly one complete batch of format v2. Otherwise, it stores the
+// error in `result`.
 std::optional<RecordBatchView> TheOnlyBatch(std::string_view bytes, int16_t version,
                                             ValidationResult& result) {
   auto batch = RecordBatchView::Parse(bytes);
@@ -169,7 +172,7 @@ int LevelFor(const LogConfig& config, kafka::Codec codec) {
   }
 }
 
-// Walks an uncompressed batch in place.
+// Checks the records of an uncompressed batch without copying them.
 bool WalkPlain(const RecordBatchView& batch, Checks& checks) {
   // The sum is unsigned because a client's delta could overflow it.
   const auto base = static_cast<uint64_t>(batch.base_timestamp());
@@ -262,7 +265,7 @@ bool Recompress(const RecordBatchView& batch, kafka::Codec target, const LogConf
   return true;
 }
 
-// In the words of Kafka's LogValidator and RecordError.
+// Builds the error message with the wording of Kafka's LogValidator and RecordError.
 std::string RejectionSummary(const std::vector<RecordError>& errors, bool wrong_timestamp) {
   if (wrong_timestamp) return "One or more records have been rejected due to invalid timestamp";
   std::string shown;
@@ -305,7 +308,8 @@ ValidationResult ValidateProduced(std::span<char> records, const LogConfig& conf
     result.log_start_is_answered = true;
     return result;
   }
-  // A producer's own maximum isn't trusted: the time index is built on it.
+  // The time index is built from the maximum timestamp, so the value that the producer sent is corrected if
+  // it is wrong.
   const bool trusted = !checks.batch_has_append_time && batch->max_timestamp() == checks.max_timestamp;
   if (result.rewritten.empty() && config.timestamp_type == TimestampType::kCreateTime && !trusted)
     kafka::SetCreateTime(result.batch.data(), checks.max_timestamp);

@@ -1,8 +1,12 @@
-// Judges the records of one partition in a produce request, before the partition's lane is entered. Pure.
+// Validates the records of one partition in a Produce request, before the partition's lane is entered. The
+// functions perform no I/O and are thread-safe.
 //
-// What Kafka's LogValidator and ProduceRequest.validateRecords check, with their answers: one whole batch of
-// format v2, sizes, CRC, counts, timestamps, keys on compacted topics, well-formed records. A batch that may
-// be stored as it came is left where it is; one whose codec differs from the topic's is written anew.
+// The checks and their errors are those of Kafka's LogValidator and ProduceRequest.validateRecords. The input
+// must be exactly one complete batch of format v2 with a valid size, CRC and record count. Its records must
+// be well-formed, have acceptable timestamps, and have keys if the topic is compacted.
+//
+// A batch that can be stored as it arrived stays in the request's buffer. A batch whose codec differs from
+// the topic's is recompressed.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +25,7 @@ namespace dohle::storage {
 // one batch, and the memory of the cleaner, which holds one whole record.
 inline constexpr size_t kMaxProducedBatchBytes = size_t{256} << 20;
 
-// Kafka's errors of the same names.
+// Each value corresponds to the Kafka error code of the same name.
 enum class ValidationError : uint8_t {
   kNone,
   kCorruptMessage,
@@ -29,9 +33,11 @@ enum class ValidationError : uint8_t {
   kMessageTooLarge,
   kInvalidTimestamp,
   kUnsupportedCompressionType,
-  kUnknownServerError,  // what Kafka has no error for: bytes that their codec can't read
+  // The codec cannot decompress the records. Kafka has no specific error code for this case.
+  kUnknownServerError,
 };
 
+// Describes one rejected record. `batch_index` is the record's position in its batch.
 struct RecordError {
   int32_t batch_index = 0;
   std::string message;
@@ -39,19 +45,21 @@ struct RecordError {
 
 struct ValidationResult {
   ValidationResult() = default;
-  ValidationResult(ValidationResult&&) = default;  // `batch` may view `rewritten`: never copied
+  // The result cannot be copied, because `batch` may point into `rewritten`.
+  ValidationResult(ValidationResult&&) = default;
   ValidationResult& operator=(ValidationResult&&) = default;
 
   ValidationError error = ValidationError::kNone;
   std::string message;
-  // Kafka answers its message for some of its refusals only, and for those that it finds while it appends it
-  // tells where the log begins.
+  // True if the response should contain `message`. Kafka includes a message only for some errors.
   bool message_is_answered = false;
+  // True if the response should contain the log start offset. Kafka includes it for the errors that it
+  // detects while it appends.
   bool log_start_is_answered = false;
-  std::vector<RecordError> record_errors;  // bounded: the first few
-  bool unknown_magic = false;              // the batch's format isn't known
-  int32_t records_without_key = 0;         // that a compacted topic refused
-  // What is to be appended: in the request's buffer, or in `rewritten`.
+  std::vector<RecordError> record_errors;  // The first invalid records. Their number is limited.
+  bool unknown_magic = false;              // True if the batch has an unknown format version.
+  int32_t records_without_key = 0;         // The number of keyless records that a compacted topic rejected.
+  // The batch to append. It points into the request's buffer or into `rewritten`.
   std::span<char> batch;
   std::string rewritten;
   int32_t record_count = 0;

@@ -42,7 +42,7 @@ std::string Big32(int32_t value) {
   return bytes;
 }
 
-TEST_F(BatchValidatorTest, TakesAWellFormedBatchInPlace) {
+TEST_F(BatchValidatorTest, AcceptsWellFormedBatchInPlace) {
   std::string bytes = SimpleBatch(3, kNow);
   const std::string before = bytes;
   const ValidationResult result = Validate(bytes);
@@ -53,7 +53,7 @@ TEST_F(BatchValidatorTest, TakesAWellFormedBatchInPlace) {
   EXPECT_EQ(bytes, before);
 }
 
-TEST_F(BatchValidatorTest, RefusesWhatIsNotOneBatchOfV2) {
+TEST_F(BatchValidatorTest, RejectsAnythingButOneBatchOfFormatV2) {
   const std::string good = SimpleBatch(1, kNow);
   EXPECT_EQ(ErrorOf(""), ValidationError::kInvalidRecord);
   EXPECT_EQ(ErrorOf(good.substr(0, good.size() - 1)), ValidationError::kInvalidRecord) << "cut";
@@ -111,7 +111,8 @@ TEST_F(BatchValidatorTest, CorrectsAWrongMaximumTimestamp) {
 }
 
 TEST_F(BatchValidatorTest, RefusesMalformedRecords) {
-  // Whatever single byte of the records is changed: accepted or refused, never read out of bounds.
+  // A change to any single byte of the records may be accepted or rejected, but must never cause a read out
+  // of bounds.
   const std::string good = SimpleBatch(4, kNow, 5);
   int refused = 0;
   for (size_t at = kBatchHeaderBytes; at < good.size(); ++at) {
@@ -157,7 +158,7 @@ TEST_F(BatchValidatorTest, CompressesToTheTopicsCodec) {
   }
 }
 
-// liblz4 reads frames on end, Java's consumers end with the first.
+// liblz4 reads concatenated frames, but Java consumers stop after the first one.
 TEST_F(BatchValidatorTest, RefusesRecordsPastTheFirstLz4Frame) {
   TestBatch batch{.attributes = 3};
   for (int i = 0; i < 2; ++i) batch.records.push_back({.value = "v", .timestamp_ms = kNow});

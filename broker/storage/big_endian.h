@@ -1,4 +1,5 @@
-// Numbers as Kafka's files have them: big-endian, unaligned. The caller has checked the bounds.
+// Reads and writes integers in the format of Kafka's files, which is big-endian and unaligned. The caller
+// must check the bounds.
 #pragma once
 
 #include <cstdint>

@@ -40,7 +40,7 @@ class Lines {
   int number_ = 0;
 };
 
-// Reads version and count, then hands each line to `parse`, which says whether it could use it.
+// Reads the version and the count, and passes each entry to `parse`, which returns false for a malformed one.
 template <typename Parse>
 Status ParseCheckpoint(std::string_view text, Parse parse) {
   Lines lines(text);
@@ -88,7 +88,7 @@ StatusOr<OffsetCheckpoint> ReadOffsetCheckpoint(env::FileSystem& file_system, co
   auto text = file_system.ReadWhole(path);
   if (text.status().code() == StatusCode::kNotFound) return OffsetCheckpoint();
   if (!text.ok()) return text.status();
-  // Apache makes the replication and cleaner checkpoints empty at first.
+  // Apache Kafka initially creates the replication and cleaner checkpoints as empty files.
   if (text->empty()) return OffsetCheckpoint();
   auto offsets = ParseOffsetCheckpoint(*text);
   if (offsets.ok()) return offsets;
@@ -109,7 +109,7 @@ std::string EncodeEpochCheckpoint(const std::vector<EpochStart>& epochs) {
 }
 
 StatusOr<std::vector<EpochStart>> ParseEpochCheckpoint(std::string_view text) {
-  // It isn't synced: a power cut may leave "3 38" of "3 383".
+  // The file is not synced immediately, so a power failure may shorten "3 383" to "3 38", which would parse.
   if (!text.ends_with('\n')) return MakeStatus(StatusCode::kDataLoss, "the last line is cut");
   std::vector<EpochStart> epochs;
   DOHLE_RETURN_IF_ERROR(ParseCheckpoint(text, [&](std::string_view line) {
@@ -127,8 +127,8 @@ StatusOr<std::vector<EpochStart>> ParseEpochCheckpoint(std::string_view text) {
 StatusOr<std::shared_ptr<env::File>> ReplaceFileUnsynced(env::FileSystem& file_system,
                                                          const std::string& path, std::string_view content) {
   const std::string temporary = path + ".tmp";
-  // A fresh file: in one that a crash left, old content could outlive a loss of power and pass for the new
-  // one.
+  // A temporary file from an earlier crash is not reused, because its old content could survive a power
+  // failure and be mistaken for the new content.
   auto file = file_system.Open(temporary, env::OpenMode::kCreateExclusive);
   if (file.status().code() == StatusCode::kAlreadyExists) {
     DOHLE_RETURN_IF_ERROR(file_system.Remove(temporary));

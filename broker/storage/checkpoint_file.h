@@ -1,7 +1,9 @@
-// Kafka's small text files. Checkpoints: a version line ("0"), a count, one line an entry
-// (org.apache.kafka.server.common.CheckpointFile): offsets by partition, offsets by leader epoch.
+// Encodes and parses Kafka's checkpoint files (org.apache.kafka.server.common.CheckpointFile). A checkpoint
+// is a text file with a version line ("0"), a line with the number of entries, and one line for each entry.
+// An entry maps a partition or a leader epoch to an offset.
 //
-// Parsers take bytes from outside: kDataLoss says what is wrong and in which line.
+// The parsers accept untrusted input. If it is malformed, they return kDataLoss with the reason and the line
+// number.
 #pragma once
 
 #include <map>
@@ -16,27 +18,30 @@
 
 namespace dohle::storage {
 
-// recovery-point-, log-start-, replication- and cleaner-offset-checkpoint
+// The content of recovery-point-offset-checkpoint, log-start-offset-checkpoint, replication-offset-checkpoint
+// or cleaner-offset-checkpoint.
 using OffsetCheckpoint = std::map<TopicPartition, Offset>;
 std::string EncodeOffsetCheckpoint(const OffsetCheckpoint& offsets);
 StatusOr<OffsetCheckpoint> ParseOffsetCheckpoint(std::string_view text);
-// Empty if there is no such file, or an empty one.
+// Reads the checkpoint at `path`. Returns an empty checkpoint if the file is missing or empty. Blocks.
 StatusOr<OffsetCheckpoint> ReadOffsetCheckpoint(env::FileSystem& file_system, const std::string& path);
-// Nothing: it doesn't speak of that partition.
+// Returns the offset of `partition`, or nothing if the checkpoint has no entry for it.
 std::optional<Offset> OffsetOf(const OffsetCheckpoint& checkpoint, const TopicPartition& partition);
 
+// The first offset of a leader epoch.
 struct EpochStart {
   LeaderEpoch epoch;
   Offset start_offset;
 
   friend bool operator==(const EpochStart&, const EpochStart&) = default;
 };
-// leader-epoch-checkpoint
+// These functions encode and parse the file leader-epoch-checkpoint.
 std::string EncodeEpochCheckpoint(const std::vector<EpochStart>& epochs);
 StatusOr<std::vector<EpochStart>> ParseEpochCheckpoint(std::string_view text);
 
-// Replaces a file so that after a crash of this process it is there whole, old or new; after a loss of power
-// only once it is synced. Returns the open file, which the caller must sync before closing it.
+// Replaces the file at `path` by renaming a temporary file. After a crash of the process, the file has either
+// its old or its new content. The same holds after a power failure only once the file has been synced.
+// Returns the open file, which the caller must sync before closing it.
 StatusOr<std::shared_ptr<env::File>> ReplaceFileUnsynced(env::FileSystem& file_system,
                                                          const std::string& path, std::string_view content);
 

@@ -9,7 +9,7 @@
 namespace dohle::storage {
 namespace {
 
-TEST(OffsetCheckpointTest, IsWhatApacheWrites) {
+TEST(OffsetCheckpointTest, MatchesApacheKafkaFormat) {
   const std::string text = "0\n2\n__consumer_offsets 3 16\ndemo 0 5\n";
   auto parsed = ParseOffsetCheckpoint(text);
   ASSERT_TRUE(parsed.ok());
@@ -25,12 +25,12 @@ TEST(OffsetCheckpointTest, RefusesMalformedFiles) {
   }
 }
 
-TEST(LeaderEpochCacheTest, ACutFileIsNotBelieved) {
+TEST(LeaderEpochCacheTest, RejectsTruncatedFile) {
   EXPECT_EQ(ParseEpochCheckpoint("0\n2\n2 80\n3 383\n")->back().start_offset, Offset(383));
   EXPECT_EQ(ParseEpochCheckpoint("0\n2\n2 80\n3 38").status().code(), StatusCode::kDataLoss);
 }
 
-TEST(LeaderEpochCacheTest, AssignsAndAnswers) {
+TEST(LeaderEpochCacheTest, AssignsAndLooksUpEpochs) {
   LeaderEpochCache cache;
   EXPECT_EQ(cache.EndOffsetFor(LeaderEpoch(3), Offset(10)), std::pair(kNoLeaderEpoch, kNoOffset));
   EXPECT_TRUE(cache.Assign(LeaderEpoch(2), Offset(10)));
@@ -54,7 +54,7 @@ TEST(LeaderEpochCacheTest, AssignsAndAnswers) {
   EXPECT_EQ(cache.entries().size(), 1u);
 }
 
-TEST(MetaPropertiesTest, ReadsWhatApacheWrites) {
+TEST(MetaPropertiesTest, ParsesApacheKafkaFormat) {
   const std::string text =
       "#\n#Sat Nov 21 09:07:40 UTC 2026\nnode.id=1\ndirectory.id=ZcwcwgJOTh-_cQJAhOAVaw\nversion=1\n"
       "cluster.id=4L6g3nShT-eMCtK--X86sw\n";
@@ -67,7 +67,7 @@ TEST(MetaPropertiesTest, ReadsWhatApacheWrites) {
   EXPECT_FALSE(ParseMetaProperties("version=1\ncluster.id=x\n").ok());
 }
 
-TEST(PartitionDirectoryTest, NamesAreKafkas) {
+TEST(PartitionDirectoryTest, NamesMatchApacheKafka) {
   const TopicPartition partition{"my-topic.x", PartitionIndex(12)};
   const Uuid unique(0x497f1ed03def4088, 0x82f6570ad952ebd0);
   const auto name = [&](PartitionDirectoryKind kind) {
@@ -90,7 +90,7 @@ TEST(PartitionDirectoryTest, NamesAreKafkas) {
   EXPECT_EQ(PartitionDirectoryNameOf(long_name, PartitionDirectoryKind::kDelete, unique).size(), 255u);
 }
 
-TEST(PartitionMetadataTest, IsWhatApacheWrites) {
+TEST(PartitionMetadataTest, MatchesApacheKafkaFormat) {
   const std::string text = "version: 0\ntopic_id: vaWbT3zGTfOisj64KH-1cg";
   auto id = ParsePartitionMetadata(text);
   ASSERT_TRUE(id.ok());

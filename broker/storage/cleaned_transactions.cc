@@ -33,7 +33,7 @@ bool CleanedTransactions::OnBatch(const BatchHeader& header) {
 bool CleanedTransactions::OnControlBatch(const BatchHeader& header,
                                          const std::optional<EndTransactionMarker>& marker) {
   BeginUpTo(header.last_offset());
-  // An empty one has been cleaned before.
+  // An earlier compaction has already removed the marker from an empty control batch.
   if (header.record_count == 0) return true;
   if (!marker) return false;
   if (!marker->abort) return ongoing_committed_.erase(header.producer_id) == 0;

@@ -1,6 +1,6 @@
-// Which transactional batches the cleaner may drop, told batch by batch in the order of the log. Pure.
-// Kafka's CleanedTransactionMetadata: the records of aborted transactions go, a marker goes once no batch of
-// its transaction is left.
+// Decides which transactional batches the log cleaner may remove, as Kafka's CleanedTransactionMetadata does.
+// The records of aborted transactions are removed. A transaction marker is removed once no batch of its
+// transaction remains.
 #pragma once
 
 #include <optional>
@@ -14,17 +14,21 @@
 
 namespace dohle::storage {
 
+// The caller passes every batch in offset order. This class performs no I/O and is not thread-safe.
 class CleanedTransactions {
  public:
-  // `aborted`: those whose marker lies at or after the first batch that will be told.
+  // `aborted` lists the aborted transactions whose markers are at or after the first batch that will be
+  // passed.
   explicit CleanedTransactions(std::vector<AbortedTransactionEntry> aborted);
 
-  // A batch of records. True: it belongs to an aborted transaction.
+  // Processes a data batch. Returns true if it belongs to an aborted transaction.
   bool OnBatch(const BatchHeader& header);
-  // A control batch; `marker` if it holds one. True: nothing needs it any more.
+  // Processes a control batch. `marker` is the transaction marker in the batch, if it has one. Returns true
+  // if the batch is no longer needed.
   bool OnControlBatch(const BatchHeader& header, const std::optional<EndTransactionMarker>& marker);
 
-  // The aborted transactions whose marker was seen, and has to stay, since the last call.
+  // Returns the aborted transactions whose markers were processed since the last call and must be kept. They
+  // belong in the transaction index of the cleaned segment.
   std::vector<AbortedTransactionEntry> TakeRetained() { return std::exchange(retained_, {}); }
 
  private:
@@ -34,7 +38,8 @@ class CleanedTransactions {
   };
   void BeginUpTo(Offset offset);
 
-  std::vector<AbortedTransactionEntry> aborted_;  // the next one last
+  // The aborted transactions that have not started yet, in descending order of their first offsets.
+  std::vector<AbortedTransactionEntry> aborted_;
   absl::flat_hash_map<ProducerId, Aborted> ongoing_aborted_;
   absl::flat_hash_set<ProducerId> ongoing_committed_;
   std::vector<AbortedTransactionEntry> retained_;

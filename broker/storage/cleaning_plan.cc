@@ -22,7 +22,8 @@ Cleanliness JudgeCleanliness(std::span<const SegmentToClean> segments, const Log
                              int64_t now_ms) {
   Cleanliness found;
   if (segments.empty()) return found;
-  // A checkpoint below the start or past the end speaks of another life of the log.
+  // A checkpoint outside the log's offset range is stale, for example because the log was truncated or
+  // recreated.
   const bool usable = cleaned_to && *cleaned_to >= log_start && *cleaned_to <= segments.back().end_offset;
   found.first_dirty = usable ? *cleaned_to : log_start;
   found.first_uncleanable = FirstUncleanable(segments, config, found.first_dirty, last_stable, now_ms);
@@ -52,7 +53,8 @@ std::vector<SegmentGroup> GroupSegments(std::span<const SegmentToClean> segments
       sum.time_index_bytes += candidate.time_index_bytes;
       const bool fits = sum.bytes <= max_bytes && sum.offset_index_bytes <= max_index_bytes &&
                         sum.time_index_bytes <= max_index_bytes;
-      // An empty one holds no offset that could be too far from the base.
+      // Indexes store offsets as 32-bit distances from the base offset. An empty segment has no offsets that
+      // could exceed this range.
       const bool addressable =
           candidate.bytes == 0 || candidate.end_offset - 1 - segments[first].base_offset <= INT32_MAX;
       if (!fits || !addressable) break;

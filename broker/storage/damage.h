@@ -43,6 +43,9 @@ struct LoadFindings {
   std::vector<Offset> suspects;
   // True if the log ends below its recovery point, so that flushed records have disappeared.
   bool lost_flushed_records = false;
+  // True if the directory contains a damage checkpoint from an earlier run. Its entries are included in
+  // `suspects` and may be out of date, so the file must be rewritten or removed after they have been
+  // verified.
   bool has_damage_checkpoint = false;
 };
 

@@ -1,5 +1,5 @@
-// Tells a failed disk from a healthy one that is full or that the broker may not write to. The operator
-// replaces only failed disks, so the broker must not report the other two as failures.
+// Distinguishes a failed disk from a healthy one that is full or write-protected. The operator replaces only
+// failed disks, so the broker must not report the other two as failures.
 //
 // The functions block, so they must not be called on an event loop. They are thread-safe.
 #pragma once

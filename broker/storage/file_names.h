@@ -1,4 +1,4 @@
-// Names of the files in a partition's directory (org.apache.kafka.storage.internals.log.LogFileUtils).
+// Defines the names of the files in a partition's directory, as Kafka's LogFileUtils does.
 #pragma once
 
 #include <optional>
@@ -20,14 +20,15 @@ inline constexpr std::string_view kSwapSuffix = ".swap";
 inline constexpr std::string_view kLeaderEpochFile = "leader-epoch-checkpoint";
 inline constexpr std::string_view kPartitionMetadataFile = "partition.metadata";
 
-// "00000000000000000042.log"
+// Returns a file name such as "00000000000000000042.log".
 std::string SegmentFileName(Offset base_offset, std::string_view suffix);
 
 struct SegmentFileParts {
   Offset base_offset;
-  std::string_view suffix;  // from the first dot on: ".log", ".index.swap", …
+  std::string_view suffix;  // The name from the first dot on, such as ".log" or ".index.swap".
 };
-// Nothing if the name doesn't begin with 20 digits and a dot (or the number is none of 64 bits).
+// Splits a segment's file name. Returns nothing unless the name starts with 20 digits and a dot, and the
+// number is a valid offset. The suffix in the result points into `name`.
 std::optional<SegmentFileParts> ParseSegmentFileName(std::string_view name);
 
 }  // namespace dohle::storage

@@ -1,5 +1,5 @@
-// Where logs note how long they take to reach the disk (Kafka's LogFlushStats). Copies note into the same.
-// Any thread.
+// Records how long flushes take, like Kafka's LogFlushStats. All copies of a FlushTimes record into the same
+// histogram. It is thread-safe.
 #pragma once
 
 #include <utility>
@@ -11,10 +11,10 @@
 namespace dohle::storage {
 
 struct FlushTimes {
-  const env::Clock* clock = nullptr;  // null: nobody measures
+  const env::Clock* clock = nullptr;  // If this is null, nothing is measured.
   metrics::Histogram time_us;
 
-  // Runs `sync`, which answers a Status, and notes how long it took.
+  // Calls `sync`, records its duration in microseconds, and returns its Status.
   template <typename Sync>
   Status Measure(Sync sync) const {
     if (clock == nullptr) return sync();

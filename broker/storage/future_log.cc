@@ -13,7 +13,7 @@
 namespace dohle::storage {
 namespace {
 
-// So much may be in the page cache only: the last sync is to be short.
+// The copy is flushed after this many bytes, so that the final sync, which holds the lane, is short.
 constexpr uint64_t kFlushBytes = 16 << 20;
 
 }  // namespace
@@ -64,19 +64,21 @@ FutureLog::Outcome FutureLog::Write(const Piece& piece, int64_t now_ms) {
 }
 
 Status FutureLog::Append(std::string_view records, Offset current_start, int64_t now_ms) {
-  // Its first segment begins where the first batch does: the current log may begin in the middle of it.
+  // The log start offset may be in the middle of a batch, but the first segment of the copy must start at
+  // that batch's base offset.
   Offset begin = current_start;
   if (records.size() >= kBatchHeaderBytes)
     begin = std::min(begin, DecodeBatchHeader(records.data()).base_offset);
   const Offset end = log_->log_end_offset();
-  // Nothing yet, or retention has overtaken the copy.
+  // The copy starts at `begin` if it is still empty, or if retention has deleted records that it has not
+  // copied yet.
   const bool begins = log_->size_bytes() == 0 || end < current_start;
   if (begins && end != begin) DOHLE_RETURN_IF_ERROR(log_->TruncateFullyAndStartAt(begin));
   for (const std::string& path : log_->TakeDeletedFiles())
     DOHLE_RETURN_IF_ERROR(log_->file_system_->Remove(path));
   if (records.empty()) return OkStatus();
   DOHLE_RETURN_IF_ERROR(log_->AppendReplicated({records.data(), records.size()}, now_ms).status());
-  // Of its producers nobody asks: the current log's take their place.
+  // The copy's producer state is only kept small here. Replace() exchanges it for that of the current log.
   log_->OnHighWatermark(log_->log_end_offset());
   log_->producers_->RemoveExpired(now_ms, log_->config().producer_id_expiration_ms);
   return OkStatus();
@@ -99,15 +101,17 @@ FutureLog::Outcome FutureLog::CopyRest(Log& current, int64_t now_ms) {
     copied += piece->records.length;
     if (!piece->last) continue;
     if (log_->log_end_offset() == current.log_end_offset()) return {};
-    // Its last offsets were compacted away (by an old Kafka), and only its next record tells how far it went:
-    // ending before them they would be given again.
+    // An old version of Kafka has compacted away the last offsets of the current log, so the copy ends
+    // earlier. The move has to wait for the next record, because the new log would otherwise assign those
+    // offsets again.
     break;
   }
   return {OkStatus(), MakeStatus(StatusCode::kAborted, "{} has more than can be copied at once",
                                  ToString(current.partition()))};
 }
 
-// Epochs and producers whose records are deleted aren't found in the copy.
+// Copies the state that cannot be rebuilt from the batches, such as leader epochs and producers whose records
+// were deleted.
 Status FutureLog::TakeOver(const Log& current, int64_t now_ms) {
   log_->config_ = current.config_;
   log_->log_start_offset_ = current.log_start_offset_;
@@ -128,7 +132,8 @@ FutureLog::Outcome FutureLog::Replace(std::unique_ptr<Log>& current, const Uuid&
   const std::string current_path = current->directory();
   const std::string removed =
       RenamedPartitionDirectory(current_path, current->partition(), PartitionDirectoryKind::kDelete, unique);
-  // The old name goes first, for good: no broker starts where two logs have it.
+  // The old directory is durably renamed first, because a broker cannot start if two directories have the
+  // name of the same partition.
   done.current = current->RenameDurably(removed);
   if (done.ok()) {
     done.future =
@@ -142,7 +147,8 @@ FutureLog::Outcome FutureLog::Replace(std::unique_ptr<Log>& current, const Uuid&
   }
   const Status back = current->RenameDurably(current_path);
   if (back.ok()) return done;
-  // Under that name the next start deletes it: nothing may be added.
+  // The next start deletes a directory with this name, so the log must go offline before it accepts more
+  // records.
   done.current = env::MarkDeviceFailure(MakeStatus(
       StatusCode::kDataLoss, "{} can't be renamed back to {}: {}", removed, current_path, Message(back)));
   return done;

@@ -1,15 +1,17 @@
-// The log that is to take the place of another one in another log directory (KIP-113). It copies what that
-// one has, batch by batch as a follower would, while the current log is read and written on.
+// Moves a log to another log directory (KIP-113). The future log copies the batches of the current log, as a
+// follower would, while the current log continues to serve reads and appends. It finally replaces the current
+// log.
 //
-//   in the current log's lane:   Next, Settle, NoteTruncation, progress
-//   on an I/O thread, no lane:   Copy (between Next and Settle)
-//   in the lane, may block:      Replace
+// The caller repeats Next(), Copy() and Settle() until the copy has caught up, and then calls Replace().
+// - Next(), Settle(), NoteTruncation() and progress() must be called in the lane of the current log.
+// - Copy() must be called on an I/O thread, and does not need the lane.
+// - Replace() must be called in the lane, and blocks.
 //
-// Nobody may compact the current log from the first Next on: the copy could keep a record and miss its
-// tombstone. What a crash leaves of a copy is thrown away by the next start, unless Replace had begun to
-// rename: then it is whole, and LogRegistry::Load puts it in its place.
+// The current log must not be compacted after the first call of Next(). Otherwise, the copy could keep a
+// record and miss its tombstone.
 //
-// The two lie on different disks: failures say whose it was.
+// After a crash, the next start discards the copy, unless Replace() had already renamed the current log. In
+// that case the copy is complete, and LogRegistry::Load() makes it the current log.
 #pragma once
 
 #include <algorithm>
@@ -27,56 +29,66 @@ namespace dohle::storage {
 
 class FutureLog {
  public:
-  // At most so much is copied at a time, but for a batch that is larger.
+  // The maximum size of one piece, unless a single batch is larger.
   static constexpr uint64_t kPieceBytes = 1 << 20;
-  // What Replace copies itself, while the current log's lane waits.
+  // The approximate maximum that Replace() copies while it holds the lane of the current log.
   static constexpr uint64_t kMostLastBytes = 16 << 20;
 
+  // The two logs are on different disks, so the errors are reported separately for each.
   struct Outcome {
-    Status current;  // reading the current log; corrupt records, too
-    Status future;   // writing this one
+    Status current;  // An error while reading the current log. Corrupt records are reported here too.
+    Status future;   // An error while writing the future log.
     bool ok() const { return current.ok() && future.ok(); }
   };
+  // The input of one call of Copy().
   struct Piece {
-    env::FileSlice records;  // of the current log; none if there are no more
-    Offset current_start{0};
-    Offset keep_to{INT64_MAX};  // what the copy has from here on the current log has lost
-    bool last = false;          // the current log ended with it
+    env::FileSlice records;   // A range of the current log. It is empty if no records remain.
+    Offset current_start{0};  // The log start offset of the current log.
+    // The current log was truncated to this offset, so the copy must be truncated to it as well.
+    Offset keep_to{INT64_MAX};
+    bool last = false;  // True if the piece reaches the end of the current log.
   };
-  // As of the last Settle.
+  // The state of the copy at the last call of Settle().
   struct Progress {
     Offset end_offset{0};
     Offset recovery_point{0};
     uint64_t size_bytes = 0;
   };
 
-  // `log`: as LogRegistry::BeginFuture gives it, in that directory.
+  // `log` is the result of LogRegistry::BeginFuture() for the log directory `directory_id`.
   FutureLog(std::unique_ptr<Log> log, const DirectoryId& directory_id)
       : directory_id_(directory_id), log_(std::move(log)) {}
-  const DirectoryId& directory_id() const { return directory_id_; }  // any thread
+  // Returns the destination directory. It may be called from any thread.
+  const DirectoryId& directory_id() const { return directory_id_; }
 
-  // What is to be copied next. Fails as Log::Read.
+  // Returns the next piece to copy. `may_block` and the errors are the same as for Log::Read().
   StatusOr<Piece> Next(Log& current, bool may_block);
+  // Appends `piece` to the future log. It flushes the future log periodically and after the last piece.
   Outcome Copy(const Piece& piece, int64_t now_ms);
-  // After each Copy. What failed is in the next piece again.
+  // Records the result of Copy(). It must be called after every Copy(). If the copy failed, the next piece
+  // contains the same records again.
   void Settle(const Piece& piece, const Outcome& copied);
-  // The current log was cut off, and ends at `end` now.
+  // Records that the current log was truncated and now ends at `end`.
   void NoteTruncation(Offset end) {
     keep_to_ = std::min(keep_to_, end);
     progress_.recovery_point = std::min(progress_.recovery_point, end);
   }
-  // Since the last Next: what was read meanwhile may make no sense.
+  // Returns true if the current log was truncated since the last Next(). The bytes that Copy() has read may
+  // then be invalid.
   bool truncated_since() const { return keep_to_ != Offset(INT64_MAX); }
   const Progress& progress() const { return progress_; }
 
-  // Copies the rest and what the records don't tell, and syncs all of it; then the current log's directory is
-  // renamed to -delete (with `unique` in its name), and this one's to what that was called. The two logs
-  // change places: `current` is the new one then. On failure everything is as before; kAborted in `future`:
-  // there is more to copy than may be done in one go.
+  // Completes the move. It copies the remaining records, the leader epochs and the producer state, and syncs
+  // them. It then renames the current log's directory to a "-delete" name that contains `unique`, and gives
+  // the partition's regular name to the future log's directory. On success, `current` points to the new log.
+  //
+  // On failure, the renames are undone and `current` is unchanged. If they cannot be undone, the result
+  // contains a device failure of the current log. `future` in the result is kAborted if too much remained to
+  // be copied.
   Outcome Replace(std::unique_ptr<Log>& current, const Uuid& unique, int64_t now_ms);
 
   Log& log() { return *log_; }
-  // After Replace: the one that was. Nothing may follow.
+  // Returns the old log after a successful Replace(). This object must not be used afterwards.
   std::unique_ptr<Log> TakeLog() { return std::move(log_); }
 
  private:

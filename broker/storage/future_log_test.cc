@@ -22,7 +22,7 @@ using Outcome = FutureLog::Outcome;
 
 constexpr DirectoryId kFrom{1000, 1}, kTo{1000, 2};
 
-// A broker's storage with two log directories, /a and /b, and the log of t-0 in the first one.
+// Simulates a broker's storage with the two log directories /a and /b. The log of t-0 starts in /a.
 class Moves {
  public:
   explicit Moves(uint64_t seed = 7) : world_(seed), node_(world_.AddNode("node-1")) {
@@ -85,7 +85,7 @@ class Moves {
     future_ = std::make_unique<FutureLog>(*std::move(begun), kTo);
     return OkStatus();
   }
-  // Whether there is more.
+  // Copies one piece, and sets `more` to true if further pieces remain.
   Outcome CopyPiece(bool* more) {
     const auto piece = future_->Next(*log_, true);
     if (!piece.ok()) return {piece.status(), OkStatus()};
@@ -94,14 +94,14 @@ class Moves {
     *more = !piece->last;
     return copied;
   }
-  // Of a log that has more.
+  // Fills the log, starts a move, and copies only the first piece.
   void BeginWithAPiece() {
     Fill(60);
     ASSERT_TRUE(Begin().ok());
     bool more = false;
     ASSERT_TRUE(CopyPiece(&more).ok());
   }
-  // As the replica layer does it.
+  // Completes the move with the same steps as the replica layer.
   Outcome Finish() {
     for (bool more = true; more;) {
       Outcome copied = CopyPiece(&more);
@@ -123,7 +123,7 @@ class Moves {
     return begun.ok() ? Finish() : Outcome{OkStatus(), begun};
   }
 
-  // All that a reader can tell of it.
+  // Returns everything that a reader can observe about the log.
   static std::string Describe(Log& log) {
     std::string text = fmt::format("{} to {}", log.log_start_offset().value(), log.log_end_offset().value());
     for (int32_t epoch = 0; epoch <= log.latest_epoch().value(); ++epoch) {
@@ -142,7 +142,7 @@ class Moves {
     return text;
   }
   std::string Describe() { return Describe(*log_); }
-  // The log that the last start found; there must be one.
+  // Describes the log that the last start has loaded. There must be exactly one.
   std::string Found() {
     if (report_.logs.size() != 1 || !report_.failures.empty()) {
       ADD_FAILURE() << report_.logs.size() << " logs, " << report_.failures.size() << " failures";
@@ -179,7 +179,7 @@ class Moves {
   }
 };
 
-TEST(FutureLogTest, TakesThePlaceWhileTheLogGrows) {
+TEST(FutureLogTest, ReplacesLogThatGrowsDuringCopy) {
   Moves moves;
   moves.Fill(60);
   ASSERT_TRUE(moves.Begin().ok());
@@ -193,7 +193,7 @@ TEST(FutureLogTest, TakesThePlaceWhileTheLogGrows) {
   EXPECT_TRUE(moves.report_.moves.empty());
 }
 
-TEST(FutureLogTest, TheOldLogComesBackIfTheNewDirectoryIsLostAtOnce) {
+TEST(FutureLogTest, RestoresOldLogWhenDestinationFailsRightAfterMove) {
   Moves moves;
   moves.Fill(60);
   ASSERT_TRUE(moves.Move().ok());
@@ -211,16 +211,16 @@ TEST(FutureLogTest, AnEmptyLogMoves) {
   moves.ExpectMoved(moves.Describe());
 }
 
-TEST(FutureLogTest, BeginsWhereTheLogBegins) {
+TEST(FutureLogTest, PreservesLogStartOffset) {
   Moves moves;
   moves.Fill(60);
-  ASSERT_TRUE(moves.log_->AdvanceLogStartOffset(Offset(100)).ok());  // in the middle of a batch
+  ASSERT_TRUE(moves.log_->AdvanceLogStartOffset(Offset(100)).ok());  // This is in the middle of a batch.
   ASSERT_TRUE(moves.log_->ApplyRetention(1, Offset(180)).ok());
   ASSERT_TRUE(moves.Begin().ok());
   moves.ExpectMoved(moves.Describe());
 }
 
-TEST(FutureLogTest, RetentionMayOvertakeIt) {
+TEST(FutureLogTest, HandlesRetentionThatOvertakesCopy) {
   Moves moves;
   ASSERT_NO_FATAL_FAILURE(moves.BeginWithAPiece());
   ASSERT_TRUE(moves.log_->AdvanceLogStartOffset(Offset(150)).ok());
@@ -228,7 +228,7 @@ TEST(FutureLogTest, RetentionMayOvertakeIt) {
   moves.ExpectMoved(moves.Describe());
 }
 
-TEST(FutureLogTest, RetentionMayTakeAll) {
+TEST(FutureLogTest, HandlesRemovalOfAllRecords) {
   Moves moves;
   ASSERT_NO_FATAL_FAILURE(moves.BeginWithAPiece());
   ASSERT_TRUE(moves.log_->TruncateFullyAndStartAt(Offset(500)).ok());
@@ -236,8 +236,8 @@ TEST(FutureLogTest, RetentionMayTakeAll) {
   moves.ExpectMoved(moves.Describe());
 }
 
-// A new leader has other records from there on.
-TEST(FutureLogTest, WhatTheLogLosesGoesFromTheCopy) {
+// A new leader has different records after the truncation point.
+TEST(FutureLogTest, TruncatesCopyWhenCurrentLogIsTruncated) {
   Moves moves;
   moves.Fill(60);
   ASSERT_TRUE(moves.Begin().ok());
@@ -248,13 +248,13 @@ TEST(FutureLogTest, WhatTheLogLosesGoesFromTheCopy) {
   ASSERT_TRUE(moves.log_->TruncateTo(Offset(31)).ok());
   moves.future_->NoteTruncation(moves.log_->log_end_offset());
   moves.Fill(60, 3);
-  // Read before, written after it.
+  // The piece was selected before the truncation and is copied after it.
   EXPECT_TRUE(moves.future_->truncated_since());
   moves.future_->Settle(*stale, moves.future_->Copy(*stale, 1));
   moves.ExpectMoved(moves.Describe());
 }
 
-TEST(FutureLogTest, KnowsProducersWhoseRecordsAreDeleted) {
+TEST(FutureLogTest, KeepsStateOfProducersWhoseRecordsWereDeleted) {
   Moves moves;
   moves.Append(ProducerBatchOf(5, 0, 0, 2));
   moves.Fill(60);
@@ -269,7 +269,7 @@ TEST(FutureLogTest, KnowsProducersWhoseRecordsAreDeleted) {
   EXPECT_TRUE(repeated->duplicate);
 }
 
-TEST(FutureLogTest, OfAnInterruptedCopyNothingIsUsed) {
+TEST(FutureLogTest, DiscardsInterruptedCopyAtStartup) {
   Moves moves;
   moves.Fill(60);
   moves.Flush();
@@ -285,8 +285,8 @@ TEST(FutureLogTest, OfAnInterruptedCopyNothingIsUsed) {
   EXPECT_TRUE(moves.report_.to_be_removed[0].ends_with("-delete"));
 }
 
-// The current log may be in the directory that isn't there.
-TEST(FutureLogTest, ACopyIsNotTakenForTheLogWhileADirectoryIsOffline) {
+// The current log may be in the offline directory, in which case the copy is incomplete.
+TEST(FutureLogTest, DoesNotPromoteCopyWhileDirectoryIsOffline) {
   Moves moves;
   moves.Fill(60);
   moves.Flush();
@@ -312,7 +312,7 @@ struct Fault {
   env::SimNode::Death death;
 };
 
-// From the n-th operation on the disk fails, for once or for good, under one directory or both.
+// Makes the n-th disk operation fail, either once or permanently, in one or both directories.
 class EveryStepOfAMove : public ::testing::TestWithParam<Fault> {
  protected:
   static bool Done(int64_t operation) {
@@ -328,7 +328,7 @@ class EveryStepOfAMove : public ::testing::TestWithParam<Fault> {
     moves.node_.disk().ClearFaults();
     const bool only_there = std::string_view(fault.pattern) == "/b*";
     EXPECT_TRUE(!only_there || moved.current.ok()) << moved.current;
-    // What serves on goes on.
+    // Unless the current log has failed, it must remain usable.
     if (moved.current.ok()) {
       EXPECT_EQ(moves.Describe(), expected);
       moves.Fill(5, 2);

@@ -27,15 +27,15 @@ Status IndexFile::Load(const SegmentPlace& place) {
   return OkStatus();
 }
 
-// Entries are never all zero (a position or a timestamp is in each), so the preallocated tail begins at the
-// first one that is.
+// A real entry is never all zeros, because it contains a nonzero position or timestamp. The preallocated
+// space therefore starts at the first zero entry.
 Status IndexFile::TrimZeros(const env::File& file) {
   char buffer[kMaxEntrySize];
   uint64_t low = 0;
   uint64_t high = written_;
   bool first = true;
   while (low < high) {
-    // The last entry is looked at first: usually there is no such tail.
+    // The last entry is probed first, because most files have no preallocated space.
     const uint64_t middle = first ? high - 1 : low + (high - low) / 2;
     first = false;
     auto read = file.ReadAt(middle * entry_size_, buffer, entry_size_);
@@ -89,7 +89,7 @@ StatusOr<IndexFile::Prefix> IndexFile::FindPrefix(const SegmentPlace& place,
   uint64_t low = 0;
   uint64_t high = count();
   while (low < high) {
-    // Of a few hundred all are read: a system call takes longer than to search them.
+    // A range of a few hundred entries is read at once, because a system call costs more than searching them.
     const uint64_t left = high - low;
     const uint64_t first = left <= at_once ? low : low + left / 2;
     DOHLE_ASSIGN_OR_RETURN(const std::string_view entries,

@@ -1,8 +1,9 @@
-// A file of fixed-size entries that only grows, with the newest ones still in memory: a broker with ten
-// thousand partitions can neither map two indexes of 10 MiB each nor keep their files open.
+// Implements an index file with fixed-size entries, of which the newest are buffered in memory. The file is
+// opened on demand and is not memory-mapped, because a broker with ten thousand partitions can neither map
+// two indexes of 10 MiB for each partition nor keep all their files open.
 //
-// Owned by one log, no lock. Kafka preallocates the indexes of the active segment with zeros: a tail of zero
-// entries isn't counted.
+// Kafka preallocates the indexes of the active segment with zeros. Such trailing zeros do not count as
+// entries.
 #pragma once
 
 #include <array>
@@ -18,49 +19,57 @@
 
 namespace dohle::storage {
 
+// This class is not thread-safe. It belongs to one log. Each call takes the segment's `place`, because the
+// log's directory can be renamed.
 class IndexFile {
  public:
-  // `entry_size` <= kMaxEntrySize.
   static constexpr size_t kMaxEntrySize = 16;
-  // `suffix` is a literal.
+  // `entry_size` must not exceed kMaxEntrySize. `suffix` must outlive this object, and is normally a literal.
   IndexFile(size_t entry_size, std::string_view suffix)
       : suffix_(suffix), entry_size_(static_cast<uint8_t>(entry_size)) {}
 
-  // Looks at the file once; later calls do nothing. kNotFound if there is none.
+  // Determines the number of entries in the file. After one success, further calls do nothing. Returns
+  // kNotFound if the file does not exist.
   Status Load(const SegmentPlace& place);
   bool loaded() const { return loaded_; }
-  // Begins an empty one, over what is there.
+  // Creates an empty index file, replacing any existing content.
   Status Create(const SegmentPlace& place);
-  // The same without a file: Create comes before anything is written.
+  // Makes the index empty without creating a file. Create() must be called before anything is written.
   void Begin();
 
-  // The rest only after Load or Create. `place` is passed in each time, it may move.
+  // The following methods require a previous call of Load(), Create() or Begin().
+  //
+  // Returns the number of entries, including the buffered ones.
   uint64_t count() const { return written_ + pending_.size() / entry_size_; }
+  // Returns entry `i`. The result points into this object or into `buffer`, which must have room for one
+  // entry.
   StatusOr<std::string_view> Entry(const SegmentPlace& place, uint64_t i, char* buffer) {
     return Entries(place, i, 1, buffer);
   }
   struct Prefix {
     uint64_t count = 0;
-    std::array<char, kMaxEntrySize> last{};  // of them, if there is any
+    std::array<char, kMaxEntrySize> last{};  // The last entry of the prefix, if `count` is positive.
   };
-  // The first entries, as far as they satisfy `belongs`.
+  // Finds the leading entries that satisfy `belongs` by binary search. All such entries must precede the
+  // others.
   StatusOr<Prefix> FindPrefix(const SegmentPlace& place,
                               absl::FunctionRef<bool(std::string_view entry)> belongs);
-  // Kept in memory until Write, which happens by itself when `pending_bytes` reaches kWriteBytes.
+  // Adds `entry` to the buffer. The caller should call Write() when write_due() returns true.
   void Append(std::string_view entry) { pending_.append(entry); }
   bool write_due() const { return pending_.size() >= kWriteBytes; }
   bool dirty() const { return !pending_.empty(); }
-  // Writes the pending entries; on failure they stay pending.
+  // Writes the buffered entries to the file. On failure, they remain buffered.
   Status Write(const SegmentPlace& place);
-  // Takes pending entries back: `count` of all entries stay, the written ones among them.
+  // Discards buffered entries until the index has `count` entries. `count` must include all written entries.
   void DropPending(uint64_t count);
-  // Writes, cuts preallocated space off.
+  // Writes the buffered entries, and truncates the file after the last entry.
   Status Trim(const SegmentPlace& place);
-  // Keeps the first `count` entries; the file is cut by the next Trim only, if it hasn't grown again by then.
+  // Keeps only the first `count` entries, but does not change the file. The next Trim() removes the bytes
+  // that have not been overwritten by then.
   void Rewind(uint64_t count);
-  // Keeps the first `count` entries.
+  // Keeps only the first `count` entries, and truncates the file.
   Status Truncate(const SegmentPlace& place, uint64_t count);
-  // The open file, for Sync.
+  // Opens the file if necessary and returns it, so that the caller can sync it.
   StatusOr<std::shared_ptr<env::File>> Open(const SegmentPlace& place) {
     return file_.ToWrite(place, suffix_);
   }
@@ -71,13 +80,13 @@ class IndexFile {
 
  private:
   static constexpr size_t kWriteBytes = 512;
-  // From `i` on `n` at most, at least one, in `buffer` or in memory.
+  // Returns between 1 and `n` entries, starting at entry `i`. The result points into `buffer` or `pending_`.
   StatusOr<std::string_view> Entries(const SegmentPlace& place, uint64_t i, uint64_t n, char* buffer);
   Status TrimZeros(const env::File& file);
 
   SegmentFile file_;
   std::string pending_;
-  uint64_t written_ = 0;  // entries in the file
+  uint64_t written_ = 0;  // The number of entries in the file.
   uint64_t file_size_ = 0;
   std::string_view suffix_;
   uint8_t entry_size_;

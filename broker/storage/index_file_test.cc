@@ -13,7 +13,7 @@
 namespace dohle::storage {
 namespace {
 
-// Of which only one page is in memory at a time: what doesn't wait gets no further.
+// A file for which a non-blocking read stops at the next page boundary, as if only one page were cached.
 class PagedFile : public env::File {
  public:
   explicit PagedFile(std::unique_ptr<env::File> file) : file_(std::move(file)) {}
@@ -46,8 +46,8 @@ class PagedFileSystem : public env::PosixFileSystem {
 
 OffsetPosition EntryOf(int i) { return {Offset(100 + 10 * i), static_cast<uint32_t>(50 * i)}; }
 
-// Those written, before zeros as Kafka leaves them, and then some that are in memory yet.
-TEST(IndexFileTest, FindsEachEntryWhereverItIs) {
+// The index consists of written entries, Kafka's preallocated zeros, and entries that are still buffered.
+TEST(IndexFileTest, FindsWrittenAndBufferedEntries) {
   testing::TestDirectory directory;
   PagedFileSystem files;
   constexpr int kPending = 40;

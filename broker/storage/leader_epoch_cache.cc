@@ -64,12 +64,12 @@ LeaderEpoch LeaderEpochCache::EpochFor(Offset offset) const {
 std::pair<LeaderEpoch, Offset> LeaderEpochCache::EndOffsetFor(LeaderEpoch epoch,
                                                               Offset log_end_offset) const {
   if (epoch.value() < 0 || entries_.empty()) return {kNoLeaderEpoch, kNoOffset};
-  // The latest epoch ends at the log end; so does one that begins later than all, which nobody knows.
+  // The latest epoch ends at the log end. An even newer epoch is unknown here, so it has no end offset.
   if (epoch == latest()) return {epoch, log_end_offset};
   const auto higher = std::find_if(entries_.begin(), entries_.end(),
                                    [&](const EpochStart& entry) { return entry.epoch > epoch; });
   if (higher == entries_.end()) return {kNoLeaderEpoch, kNoOffset};
-  // An epoch before the first that is still known: it ended where that one begins.
+  // An epoch that precedes all entries ended where the first known epoch starts.
   if (higher == entries_.begin()) return {epoch, higher->start_offset};
   return {(higher - 1)->epoch, higher->start_offset};
 }

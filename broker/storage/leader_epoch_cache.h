@@ -1,7 +1,6 @@
-// Which leader epoch began at which offset (KIP-101, KIP-279): answers OffsetsForLeaderEpoch and lets a
-// follower find where its log leaves the leader's. Kept in `leader-epoch-checkpoint`.
-//
-// Pure but for Save. Both columns ascend strictly.
+// Maps each leader epoch to its first offset (KIP-101, KIP-279). The leader uses it to respond to
+// OffsetsForLeaderEpoch requests, and a follower uses it to find where its log diverges from the leader's. It
+// is stored in the file `leader-epoch-checkpoint`.
 #pragma once
 
 #include <string>
@@ -14,32 +13,38 @@
 
 namespace dohle::storage {
 
+// Both the epochs and the offsets of the entries are strictly ascending. Only Load() and Save() perform I/O.
+// This class is not thread-safe.
 class LeaderEpochCache {
  public:
   LeaderEpochCache() = default;
-  // What the file of a log directory says; empty without one. Entries that contradict earlier ones are left
-  // out.
+  // Reads the checkpoint in the partition's `directory`. Returns an empty cache if the file does not exist,
+  // and kDataLoss if it is malformed. If two entries conflict, the later one wins, as in Assign().
   static StatusOr<LeaderEpochCache> Load(env::FileSystem& file_system, const std::string& directory);
 
   const std::vector<EpochStart>& entries() const { return entries_; }
   LeaderEpoch latest() const { return entries_.empty() ? kNoLeaderEpoch : entries_.back().epoch; }
 
-  // `epoch` begins at `start_offset`. Entries that this contradicts go (they were never committed). True if
-  // anything changed. Negative epochs and offsets are ignored.
+  // Records that `epoch` starts at `start_offset`, and removes the entries that conflict with this, because
+  // their records were never committed. A negative epoch or offset is ignored. This method and the next three
+  // return true if they changed the cache.
   bool Assign(LeaderEpoch epoch, Offset start_offset);
-  // Forgets the epochs that begin at or after `end_offset`.
+  // Removes the epochs that start at or after `end_offset`.
   bool TruncateFromEnd(Offset end_offset);
-  // Nothing below `start_offset` is left: the epoch that holds it begins there now.
+  // Removes all offsets below `start_offset`. The epoch that contains this offset then starts there.
   bool TruncateFromStart(Offset start_offset);
   bool Clear();
 
-  // kNoLeaderEpoch if the offset lies before all.
+  // Returns the epoch that contains `offset`, or kNoLeaderEpoch if the offset precedes all entries.
   LeaderEpoch EpochFor(Offset offset) const;
-  // The largest epoch <= `epoch` and its end, Kafka's LeaderEpochFileCache.endOffsetFor.
+  // Returns the largest known epoch that is at most `epoch`, and its exclusive end offset, like Kafka's
+  // LeaderEpochFileCache.endOffsetFor. If `epoch` precedes all entries, it is returned with the first start
+  // offset. If it is negative or newer than all entries, the result is {kNoLeaderEpoch, kNoOffset}.
   std::pair<LeaderEpoch, Offset> EndOffsetFor(LeaderEpoch epoch, Offset log_end_offset) const;
 
-  // Whole after a crash of the process, safe against a loss of power once synced with the next flush: epochs
-  // above the recovery point are found again in the batches. Returns the open file for that flush.
+  // Replaces the checkpoint in `directory` without syncing it, and returns the open file for the next flush
+  // to sync. An earlier power failure does no harm, because recovery reads the epochs above the recovery
+  // point from the batches.
   StatusOr<std::shared_ptr<env::File>> Save(env::FileSystem& file_system, const std::string& directory) const;
 
  private:

@@ -18,7 +18,8 @@
 namespace dohle::storage {
 namespace {
 
-// A snapshot at a flush, if so much was appended since the last: bounds what a restart replays.
+// A flush writes a producer snapshot if this many bytes were appended since the last one. This limits how
+// much a restart has to replay.
 constexpr uint64_t kSnapshotBytes = 16 << 20;
 // Every roll keeps four files open until the next flush. This many rolls force a flush.
 constexpr size_t kMaxUnsyncedRolls = 16;
@@ -70,7 +71,8 @@ Status Log::CreateFiles() {
     return OkStatus();
   }
   if (file_system_->Exists(directory_)) {
-    // Neither found at the start nor made since: what is in it isn't ours to overwrite.
+    // The directory was neither loaded at startup nor created by this log, so its content must not be
+    // overwritten.
     return MakeStatus(StatusCode::kDataLoss, "{} is there already, but not as a log of this broker",
                       directory_);
   }
@@ -81,7 +83,8 @@ Status Log::CreateFiles() {
     parent_entries_.Add();
     return created;
   }
-  // So that it can be tried again (disk full).
+  // The partial directory is removed so that the creation can be retried, for example after the disk was
+  // full.
   if (const Status removed = file_system_->RemoveRecursively(directory_); !removed.ok())
     log::Error("storage", "{} was made in part and can't be removed: {}", directory_, Message(removed));
   return created;
@@ -125,10 +128,10 @@ std::optional<AppendResult> Log::CheckProducers(const Batches& batches, AppendOr
         result.duplicate = true;
         result.first_offset = verdict.duplicate->first_offset();
         result.last_offset = verdict.duplicate->last_offset;
-        // The first time may still be on its way to the disk, or have failed there.
+        // The original append may not have been flushed yet, or its flush may have failed.
         result.flush_due = result.last_offset >= recovery_point_ &&
                            log_end_offset_ - recovery_point_ >= config_->flush_messages;
-        // Kafka's answer to a repetition, whatever timestamps the topic keeps.
+        // Kafka returns this timestamp for a duplicate, regardless of the topic's timestamp type.
         result.log_append_time_ms = verdict.duplicate->timestamp_ms;
         return result;
       }
@@ -224,7 +227,8 @@ StatusOr<AppendResult> Log::Write(const Batches& batches, int64_t now_ms) {
   return result;
 }
 
-// The records are written: nothing below may undo the append.
+// Updates the leader epochs and the producer state. The records are already written, so a failure here must
+// not fail the append.
 void Log::ApplyBatches(const Batches& batches) {
   size_t position = 0;
   for (const BatchHeader& header : batches.headers) {
@@ -243,13 +247,13 @@ void Log::ApplyBatches(const Batches& batches) {
 
 void Log::NoteEpoch(LeaderEpoch epoch, Offset start_offset) {
   if (epoch > epochs_->latest() && epochs_->Assign(epoch, start_offset)) epochs_assigned_ = true;
-  // Saved with the next flush: until then a recovery finds it in the batches again.
+  // The next flush saves the epoch. After an earlier crash, recovery finds it in the batches.
   if (std::exchange(epochs_assigned_, false)) epochs_unsaved_ = true;
 }
 
 Status Log::AssignEpochStart(LeaderEpoch epoch, Offset start_offset) {
-  // An epoch without records needn't outlive the process, and saving it would cost a flush of the disk for
-  // each partition that a restarted broker leads again.
+  // An epoch without records does not have to survive a restart. Saving it would cost one sync for every
+  // partition that a restarted broker leads again.
   if (epochs_->Assign(epoch, start_offset)) epochs_assigned_ = true;
   return OkStatus();
 }
@@ -257,7 +261,7 @@ Status Log::AssignEpochStart(LeaderEpoch epoch, Offset start_offset) {
 Status Log::SaveEpochsIfDirty() {
   if (!epochs_unsaved_) return OkStatus();
   if (begun_) {
-    // Nothing has begun with records, and no file says otherwise.
+    // The log has no directory yet, so it has neither records nor a checkpoint that could be out of date.
     epochs_unsaved_ = false;
     return OkStatus();
   }
@@ -273,9 +277,9 @@ void Log::SaveEpochsSoon() {
     log::Warning("storage", "leader epochs of {} are saved later: {}", ToString(partition_), Message(saved));
 }
 
-// segment.ms less the jitter, which differs from segment to segment but not from look to look.
+// Returns segment.ms minus the jitter. The jitter differs between segments, but is constant for each segment.
 int64_t Log::SegmentMs(Offset base_offset) const {
-  // What is to be compacted in time must have left the active segment by then (KIP-354).
+  // The active segment is never compacted, so it must be rolled within max.compaction.lag.ms (KIP-354).
   const bool compacts_in_time = config_->cleanup_compact && config_->max_compaction_lag_ms > 0;
   const int64_t segment_ms =
       compacts_in_time ? std::min(config_->segment_ms, config_->max_compaction_lag_ms) : config_->segment_ms;
@@ -300,8 +304,9 @@ Status Log::RollIfNeeded(const Batches& batches, int64_t now_ms) {
                          active.ShouldRoll(limits, batches.bytes.size(), batches.headers.back().last_offset(),
                                            max_timestamp, now_ms));
   if (!roll) return OkStatus();
-  // Also where a compacted leader's batches leave offsets out: a recovery must see that segments follow on
-  // each other. Unless no segment could span that.
+  // The new segment starts at the log end even if the batches of a compacted leader skip offsets, because
+  // recovery treats a gap between segments as data loss. The exception is a gap that is too large for the
+  // 32-bit relative offsets of one segment.
   const Offset last = batches.headers.back().last_offset();
   const bool far = last - log_end_offset_ > INT32_MAX;
   return Roll(far ? batches.headers.front().base_offset : log_end_offset_, now_ms);
@@ -328,7 +333,8 @@ Status Log::Roll(Offset base_offset, int64_t now_ms, bool dropping) {
     producers_->set_end_offset(base_offset);
     ended = snapshots_->Take(*file_system_, directory_, *producers_);
   }
-  // What goes at once needs neither: on a full disk it must go without.
+  // A segment that is about to be deleted needs neither complete indexes nor a snapshot. Retention must be
+  // able to delete it even if the disk is full.
   if (!ended.ok() && !(dropping && absl::IsResourceExhausted(ended))) return ended;
   DOHLE_ASSIGN_OR_RETURN(std::unique_ptr<Segment> segment,
                          Segment::Create({file_system_, &directory_, base_offset, ""}, now_ms));
@@ -436,7 +442,7 @@ StatusOr<FlushPlan> Log::PlanFlush(FlushBy by) {
     }
     if (by == FlushBy::kFiles) DOHLE_RETURN_IF_ERROR(AddFilesToSync(i, plan));
   }
-  // Without one a restart replays more, no worse.
+  // A failed snapshot is ignored, because it only makes the next restart replay more batches.
   if (snapshots_->bytes_since() >= kSnapshotBytes &&
       snapshots_->Take(*file_system_, directory_, *producers_).ok())
     directory_entries_.Add();
@@ -463,7 +469,7 @@ void Log::MarkFlushed(const FlushPlan& plan, int64_t now_ms) {
   epochs_file_.MarkSynced(plan.epoch_changes);
   directory_entries_.MarkSynced(plan.directory_changes);
   parent_entries_.MarkSynced(plan.parent_changes);
-  // What was cut off meanwhile was flushed, what came in its place wasn't.
+  // After a truncation, the plan's offsets may belong to new records that the sync did not cover.
   if (plan.offset <= recovery_point_ || plan.truncations != generation_) return;
   recovery_point_ = std::min(plan.offset, log_end_offset_);
   unflushed_bytes_ -= std::min(unflushed_bytes_, plan.bytes);
@@ -493,7 +499,7 @@ Status Log::Close() {
 StatusOr<FlushPlan> Log::PlanClose(FlushBy by) {
   if (const Status created = CreateFiles(); !created.ok()) {
     if (env::IsDeviceFailure(created)) return created;
-    // It has no record: the next start makes it anew.
+    // The log has no records, so nothing is lost. The next start creates it again.
     log::Warning("storage", "{} has no files yet: {}", ToString(partition_), Message(created));
     return FlushPlan();
   }
@@ -502,7 +508,7 @@ StatusOr<FlushPlan> Log::PlanClose(FlushBy by) {
   producers_->set_end_offset(log_end_offset_);
   DOHLE_RETURN_IF_ERROR(snapshots_->Take(*file_system_, directory_, *producers_));
   DOHLE_ASSIGN_OR_RETURN(FlushPlan plan, PlanFlush(by));
-  // What is to be synced file by file is held open by the plan.
+  // The plan holds its own references to the files that still have to be synced.
   for (size_t i = 0; i < segments_->size(); ++i) segments_->at(i).CloseFiles();
   return plan;
 }

@@ -1,12 +1,19 @@
-// One partition's log on disk, in Apache Kafka's format: segments, indexes, producer state, leader epochs.
+// Stores the log of one partition in Apache Kafka's on-disk format, with its segments, indexes, producer
+// state and leader epochs.
 //
-// Owned by the partition's lane: no lock inside, one caller at a time, any thread. Everything is synchronous.
-// Append writes into the page cache. Read touches batch headers and index pages only; with `may_block` unset
-// it answers kUnavailable where it would wait for the device, and the caller repeats it on an I/O thread.
-// Syncing is cut in two (PlanFlush, MarkFlushed) so that the lane is free while the disk works.
+// A Log is not thread-safe. It belongs to the lane of its partition, so it may be used from any thread, but
+// by one caller at a time. All methods are synchronous:
+// - Append() writes to the page cache.
+// - Read() reads only batch headers and index pages. If `may_block` is false, it returns kUnavailable instead
+//   of waiting for the disk, and the caller repeats the call on an I/O thread.
+// - A flush consists of PlanFlush(), FlushPlan::Execute() and MarkFlushed(), so that the lane is free during
+//   the sync.
 //
-// Failures of every method: kResourceExhausted = disk full or no file descriptors (the log is unchanged and
-// stays usable), kDataLoss = the device failed or stored bytes are corrupt: take the log directory offline.
+// Every method that returns a status can fail with the following codes:
+// - kResourceExhausted means that the disk is full or that no file descriptor is available. kPermissionDenied
+//   means that the disk is read-only. In both cases, the log remains usable.
+// - kDataLoss means that the device has failed or that stored bytes are corrupt. If env::IsDeviceFailure() is
+//   true for the status, the caller must take the log directory offline.
 #pragma once
 
 #include <algorithm>
@@ -33,56 +40,63 @@ class Segment;
 class SegmentList;
 struct BatchHeader;
 struct EndTransactionMarker;
-struct ProducerDescription;  // producer_state.h
+struct ProducerDescription;  // This is defined in producer_state.h.
 
 struct LogOpenOptions {
-  env::FileSystem* file_system = nullptr;
-  std::string directory;  // exists; ".../topic-0"
+  env::FileSystem* file_system = nullptr;  // It must outlive the log.
+  // The partition's directory, such as "/data/topic-0". Log::Open() requires it to exist.
+  std::string directory;
   TopicPartition partition;
   std::shared_ptr<const LogConfig> config;
-  Offset log_start_offset{0};   // of the checkpoint, 0 without
-  Offset recovery_point{0};     // of the checkpoint, 0 without
-  bool clean_shutdown = false;  // .kafka_cleanshutdown was there: nothing is scanned
-  bool was_cleaned = false;     // offsets may be missing between segments past the recovery point, too
+  Offset log_start_offset{0};  // The value from the checkpoint, or 0 if there is none.
+  Offset recovery_point{0};    // The value from the checkpoint, or 0 if there is none.
+  // True if the log was closed by a clean shutdown (.kafka_cleanshutdown). Recovery is then skipped.
+  bool clean_shutdown = false;
+  // True if compaction has reached beyond the recovery point. Recovery then accepts a gap between two
+  // segments and does not treat it as a lost tail.
+  bool was_cleaned = false;
   // True if the two offsets above come from the checkpoints of a log directory. The loader then compares the
   // files with them, and treats invalid or missing records below the recovery point as damage.
   bool has_checkpoints = false;
-  int64_t now_ms = 0;
+  int64_t now_ms = 0;  // The wall time.
 };
 
 enum class AppendOrigin : uint8_t {
-  kClient,       // a produce request: idempotence is checked
-  kCoordinator,  // our own group or transaction coordinator, transaction markers
-  kRaftLeader,   // the metadata log: no producer state
+  kClient,       // A Produce request, whose sequence numbers are checked.
+  kCoordinator,  // This broker's group or transaction coordinator. This includes transaction markers.
+  kRaftLeader,   // The leader of the metadata log, whose batches are not checked against producer state.
 };
 
-// Why the log refused records that are well-formed. Kafka's error of the same name is the answer.
+// The reason why the log rejected well-formed records. The client receives the Kafka error of the same name.
 enum class AppendRejection : uint8_t {
   kNone,
   kOutOfOrderSequenceNumber,
   kInvalidProducerEpoch,
   kInvalidTxnState,
   kTransactionCoordinatorFenced,
-  kRecordListTooLarge,  // larger than segment.bytes
+  kRecordListTooLarge,  // The records are larger than segment.bytes.
 };
 
 struct AppendResult {
   AppendRejection rejection = AppendRejection::kNone;
   std::string rejection_reason;
-  // The offsets are those of the first time; nothing was written. After a restart it may be forgotten where
-  // the records are: first_offset is -1 then, and all up to last_offset includes them.
+  // True if the batch is a retry of one that is already in the log. Nothing was written, and the offsets are
+  // those of the original append. After a restart or a leader change, the exact offsets may be unknown. In
+  // that case `first_offset` is -1, and `last_offset` is an upper bound for the offsets of the batch.
   bool duplicate = false;
   Offset first_offset{-1};
   Offset last_offset{-1};
-  int64_t log_append_time_ms = -1;  // -1 with CreateTime; of a duplicate: its largest timestamp
+  // The assigned timestamp, or -1 if the topic uses CreateTime. For a duplicate with known offsets, it is the
+  // maximum timestamp of the original batch.
+  int64_t log_append_time_ms = -1;
   Offset log_start_offset{0};
-  uint64_t bytes = 0;  // written
+  uint64_t bytes = 0;  // The number of bytes that were written.
   // The caller must flush before it responds, because flush.messages is reached or because too many files
   // are being kept open for the next flush.
   bool flush_due = false;
 };
 
-// A transaction that ended with an abort marker, as Fetch answers carry it.
+// An aborted transaction, as it appears in a Fetch response.
 struct AbortedTransaction {
   ProducerId producer_id;
   Offset first_offset;
@@ -93,21 +107,24 @@ struct AbortedTransaction {
 struct ReadOptions {
   Offset offset{0};
   uint64_t max_bytes = 0;
-  // Exclusive: high watermark or last stable offset for consumers, log end offset for followers.
+  // The exclusive end of the read. It is the high watermark or the last stable offset for a consumer, and the
+  // log end offset for a follower.
   Offset upper_bound{0};
-  bool min_one_batch = true;          // return the first batch even if it is larger than max_bytes
-  bool aborted_transactions = false;  // read_committed
-  bool may_block = true;
+  bool min_one_batch = true;          // If true, the first batch is returned even if it exceeds `max_bytes`.
+  bool aborted_transactions = false;  // If true, ReadResult::aborted is filled for a read_committed fetch.
+  bool may_block = true;  // If false, the read fails with kUnavailable instead of waiting for the disk.
 };
 
 struct ReadResult {
-  // Stored batches from the one that holds `offset`; the last of a few may be cut at max_bytes, as Kafka does
-  // with many, too. Empty at the upper bound. Never spans segments.
+  // The stored batches, starting with the one that contains the requested offset. They come from a single
+  // segment, and are empty at the upper bound. As in Kafka, the last batch may be cut off at `max_bytes`.
+  // Large reads are shortened to a batch boundary from the index.
   env::FileSlice records;
-  bool followed = false;         // there is more to read behind them, below the upper bound
-  bool first_batch_cut = false;  // max_bytes is smaller than the first batch (min_one_batch unset)
+  bool followed = false;  // True if more records follow below the upper bound.
+  // True if `records` contains only a part of the first batch. This requires `min_one_batch` to be false.
+  bool first_batch_cut = false;
   Offset segment_base_offset{0};
-  uint64_t position = 0;  // within the segment
+  uint64_t position = 0;  // The byte position of `records` in the segment.
   std::vector<AbortedTransaction> aborted;
   // Set if the first batch starts after the requested offset or has an unexpected leader epoch. The former is
   // normal in a compacted log.
@@ -122,7 +139,8 @@ struct TimestampedOffset {
   friend bool operator==(const TimestampedOffset&, const TimestampedOffset&) = default;
 };
 
-// Answer of OffsetsForLeaderEpoch: the largest epoch <= the asked one and where it ends (exclusive).
+// The result of an OffsetsForLeaderEpoch lookup. It contains the largest epoch that is at most the requested
+// one, and the exclusive end offset of that epoch.
 struct EpochEnd {
   LeaderEpoch epoch = kNoLeaderEpoch;
   Offset end_offset{-1};
@@ -130,7 +148,7 @@ struct EpochEnd {
   friend bool operator==(const EpochEnd&, const EpochEnd&) = default;
 };
 
-// Changes, and how many of them are known to be on the disk.
+// Counts the changes to a file or directory, and how many of them are known to be durable.
 struct ChangeCount {
   uint64_t made = 0;
   uint64_t synced = 0;
@@ -140,26 +158,31 @@ struct ChangeCount {
   void MarkSynced(uint64_t count) { synced = std::max(synced, count); }
 };
 
-// What has to reach the disk for `offset` to be the recovery point. Run Execute() on an I/O thread, outside
-// or inside of the lane, then, if it went well, MarkFlushed(plan) inside. Until then everything in the plan
-// counts as unflushed, and is in the next plan again.
+// Lists the files and directories that must be synced before `offset` can become the recovery point.
+//
+// The caller runs Execute() on an I/O thread, with or without the lane. If that succeeds, it calls
+// Log::MarkFlushed() in the lane. Until then, the data in the plan counts as unflushed and is included in the
+// next plan as well.
 struct FlushPlan {
-  // What a failed sync means for the log, see Execute.
+  // Converts the result of a sync into its meaning for the log. A sync that was refused, for example because
+  // the disk is full, becomes a device failure. See Execute() for the reason.
   static Status Judge(Status synced);
 
   Offset offset{0};
   uint64_t bytes = 0;
   std::vector<std::shared_ptr<env::File>> files;
-  std::vector<std::string> directories;  // whose entries changed
+  std::vector<std::string> directories;  // The directories whose entries have changed.
   env::FileSystem* file_system = nullptr;
-  uint64_t truncations = 0;  // of the log before it was made
-  // Of the log's names and epochs, up to which change.
+  uint64_t truncations = 0;  // The log's truncation count when the plan was made.
+  // The change counts that the plan covers for the log's directory, its parent directory and the leader epoch
+  // checkpoint.
   uint64_t directory_changes = 0;
   uint64_t parent_changes = 0;
   uint64_t epoch_changes = 0;
 
-  // kDataLoss if a file isn't synced, for want of space too: the kernel may have dropped what it couldn't
-  // write, and later syncs succeed without it. Nothing but a recovery tells what is there.
+  // Syncs the files and directories. Blocks. Returns kDataLoss if a file cannot be synced, even if the cause
+  // is a full disk. The kernel may have dropped the pages that it could not write, and a later sync would
+  // succeed without them. Only a recovery can then determine what the disk contains.
   Status Execute() const;
 };
 
@@ -167,16 +190,21 @@ class Log {
  public:
   Log(const Log&) = delete;
 
-  // Loads what is there or begins an empty log; recovers the tail if the shutdown wasn't clean. May read
-  // much: I/O threads. kDataLoss if a segment is broken below the recovery point.
+  // Loads the log in `options.directory`, or creates an empty log if the directory has no segments. After an
+  // unclean shutdown, it recovers the records above the recovery point. It may read a lot of data, so it must
+  // run on an I/O thread. Damage that does not prevent loading is reported by load_findings(), and other
+  // damage causes kDataLoss.
   static StatusOr<std::unique_ptr<Log>> Open(const LogOpenOptions& options);
-  // A new log, of which nothing is on the disk yet: thousands can be begun at once. The first write makes its
-  // directory and its files, unless CreateFiles has. Of the options only where and how it is kept counts.
+  // Returns a new, empty log without touching the disk, so that thousands can be created quickly.
+  // CreateFiles() or the first write creates its directory and files. The checkpoint and recovery fields of
+  // `options` are ignored.
   static std::unique_ptr<Log> Begin(const LogOpenOptions& options, const TopicId& topic_id);
   bool has_files() const;
-  // Idempotent. kDataLoss if there is a directory of that name. I/O threads.
+  // Creates the directory and the files of a new log. Does nothing if they have already been created. Returns
+  // kDataLoss if a foreign directory of the same name exists. It must run on an I/O thread.
   Status CreateFiles();
-  ~Log();  // without Close(): as a crash
+  // Destroying a log without Close() has the same effect on its files as a crash of the process.
+  ~Log();
 
   // Returns the problems that Open() noticed, or null if there were none.
   const LoadFindings* load_findings() const { return load_findings_.get(); }
@@ -185,15 +213,19 @@ class Log {
     return WriteDamageCheckpoint(*file_system_, directory_, damage);
   }
 
-  // Leader: gives offsets, leader epoch (and with LogAppendTime the timestamp, recomputing the CRC) to the
-  // validated batches, in place in `batches`, and appends them. One batch, or several for our own origins.
+  // Appends validated batches on the leader. It modifies `batches` in place to assign the offsets and the
+  // leader epoch, and also the timestamp and the CRC if the topic uses LogAppendTime. A client appends
+  // exactly one batch, and the other origins may append several. Rejections and duplicates are reported in
+  // the result.
   StatusOr<AppendResult> Append(std::span<char> batches, AppendOrigin origin, LeaderEpoch leader_epoch,
                                 int64_t now_ms);
-  // Follower: appends batches as the leader stored them; a cut last batch is left out. kInvalidArgument for
-  // offsets that don't follow, kDataLoss for corrupt ones: nothing of them is written.
+  // Appends batches on a follower, exactly as the leader stored them. An incomplete last batch is ignored.
+  // Returns kInvalidArgument if a batch overlaps earlier offsets, and kDataLoss if a batch is corrupt. In
+  // both cases, nothing is written.
   StatusOr<AppendResult> AppendReplicated(std::span<const char> batches, int64_t now_ms);
 
-  // kOutOfRange outside [log_start_offset, log_end_offset].
+  // Locates the batches to return for a fetch. Returns kOutOfRange if the offset is outside
+  // [log_start_offset, log_end_offset].
   StatusOr<ReadResult> Read(const ReadOptions& options);
 
   // These searches serve ListOffsets, and return nothing if there is no such record. If `deferred` is given,
@@ -203,16 +235,20 @@ class Log {
   // Returns the first record with the greatest timestamp in [log_start_offset, upper_bound) (KIP-734).
   StatusOr<std::optional<TimestampedOffset>> MaxTimestamp(Offset upper_bound = Offset(INT64_MAX),
                                                           DeferredRecordSearch* deferred = nullptr);
+  // These three methods query the leader epoch cache. See LeaderEpochCache.
   LeaderEpoch EpochForOffset(Offset offset) const;
   LeaderEpoch latest_epoch() const;
   EpochEnd EndOffsetForEpoch(LeaderEpoch epoch) const;
-  // A leader begins its epoch at the log end; persisted with the first records of that epoch.
+  // Records that `epoch` starts at `start_offset`. A new leader calls this with its log end offset. The entry
+  // is not persisted until the epoch has records.
   Status AssignEpochStart(LeaderEpoch epoch, Offset start_offset);
 
   Offset log_start_offset() const { return log_start_offset_; }
   Offset log_end_offset() const { return log_end_offset_; }
+  // Returns the offset below which all records are known to be on the disk.
   Offset recovery_point() const { return recovery_point_; }
-  // Whether log_start_offset lies above the first segment, and so must be in the checkpoint.
+  // Returns true if the log start offset is above the base offset of the first segment. It can then not be
+  // derived from the files, and must be stored in the checkpoint.
   bool needs_log_start_checkpoint() const;
   uint64_t size_bytes() const;
   uint64_t unflushed_bytes() const { return recovery_point_ < log_end_offset_ ? unflushed_bytes_ : 0; }
@@ -223,59 +259,75 @@ class Log {
   const std::shared_ptr<const LogConfig>& shared_config() const { return config_; }
   void set_config(std::shared_ptr<const LogConfig> config) { config_ = std::move(config); }
 
-  // Transactions. The first offset that read_committed must not pass, if any; the caller takes the lesser of
-  // it and the high watermark as last stable offset.
+  // Returns the first offset of the oldest transaction that is open or whose marker is not yet committed, if
+  // there is one. The last stable offset is the minimum of this offset and the high watermark.
   std::optional<Offset> first_unstable_offset() const;
-  // Forgets finished transactions whose marker lies below the high watermark.
+  // Forgets the completed transactions whose markers are below `high_watermark`.
   void OnHighWatermark(Offset high_watermark);
-  size_t producer_count() const;  // whose state is kept
-  // If not, it takes a batch of any sequence of this producer: its state may have expired.
+  // Returns the number of producers for which the log keeps state.
+  size_t producer_count() const;
+  // Returns true if the log has state for the producer. The log accepts any sequence number from an unknown
+  // producer, because that producer's state may have expired.
   bool KnowsProducer(ProducerId producer_id) const;
   bool HasOngoingTransaction(ProducerId producer_id, ProducerEpoch epoch) const;
   std::vector<ProducerDescription> DescribeProducers() const;
   // Forgets producers without an open transaction that have been idle for producer.id.expiration.ms.
   void ExpireProducers(int64_t now_ms);
 
-  // Flushing. Nothing to do: a plan without files. With kFileSystem the caller syncs the whole file system,
-  // and Execute isn't called.
+  // Selects how a plan is carried out. With kFiles, the caller calls FlushPlan::Execute(). With kFileSystem,
+  // the caller syncs the whole file system instead.
   enum class FlushBy : uint8_t { kFiles, kFileSystem };
+  // Starts a flush up to the current log end. If nothing needs to be flushed, the plan contains no files.
   StatusOr<FlushPlan> PlanFlush(FlushBy by = FlushBy::kFiles);
+  // Completes a flush after a successful sync. It advances the recovery point, unless the log was truncated
+  // after the plan was made.
   void MarkFlushed(const FlushPlan& plan, int64_t now_ms);
-  bool needs_flush() const;  // PlanFlush would find something
+  // Returns true if PlanFlush() would find something to sync.
+  bool needs_flush() const;
   // Returns true if written files are being kept open for the next flush. The plan takes them over, so every
   // plan must be executed.
   bool has_unsynced_files() const;
 
-  // Removes everything at and after `offset`, and syncs: what was cut off must not come back behind what is
-  // appended next. A batch that holds `offset` goes as a whole: the log ends where it began then, or at the
-  // log start if that lies within it. I/O threads. The recovery point moves back with it: write that
-  // checkpoint before appending. At or past the end only epochs go that begin there without records.
+  // Removes all records at and after `offset`. The truncation is synced, so that the removed records cannot
+  // reappear behind later appends. It must run on an I/O thread.
+  //
+  // The batch that contains `offset` is removed as a whole. The log then ends at that batch's base offset, or
+  // at the log start offset if that is higher. If `offset` is at or beyond the log end, only the leader
+  // epochs that start there and have no records are removed.
+  //
+  // The recovery point may decrease. The caller must write its checkpoint before appending again.
   Status TruncateTo(Offset offset);
-  // If all is gone and only the new files can't be made, it is an empty log at `offset` all the same: the
-  // next write makes them.
+  // Removes all records, and makes the log start and end at `offset`. If only the creation of the new files
+  // fails, the log is nevertheless empty at `offset`, and the next write creates the files.
   Status TruncateFullyAndStartAt(Offset offset);
-  // DeleteRecords, or what the leader told a follower. Whole segments below go with the next ApplyRetention.
-  // kOutOfRange past the high watermark (the caller's) or log end.
+  // Raises the log start offset, for DeleteRecords or to follow the leader. The next ApplyRetention() deletes
+  // the segments below it. Returns kOutOfRange if `offset` is beyond the log end. The caller is responsible
+  // for checking it against the high watermark.
   Status AdvanceLogStartOffset(Offset offset);
-  // Deletes old segments by time, size and log start offset, never at or past the high watermark, and
-  // forgets expired producers. How many segments went; on failure some may have gone, too.
+  // Deletes old segments according to retention.ms, retention.bytes and the log start offset, and forgets
+  // expired producers. It never deletes records at or above `high_watermark`. Returns the number of deleted
+  // segments. Some segments may have been deleted even if it fails.
   StatusOr<int> ApplyRetention(int64_t now_ms, Offset high_watermark);
-  // Rolls the active segment if segment.ms says so, or if `force` and it isn't empty.
+  // Rolls the active segment if segment.ms has elapsed or if `force` is true. An empty segment is never
+  // rolled.
   Status MaybeRoll(int64_t now_ms, bool force = false);
-  // Files renamed to *.deleted since the last call: to be removed after file.delete.delay.ms.
+  // Returns the files that were renamed to *.deleted since the last call. The caller should remove them after
+  // file.delete.delay.ms.
   std::vector<std::string> TakeDeletedFiles();
 
   // Closes file descriptors that were not used since the last call. The next use opens them again. Files with
   // unsynced writes stay open.
   void CloseIdleFiles();
-  // Writes what a clean shutdown needs (index tails, producer snapshot) and syncs it. Nothing may follow.
+  // Writes the buffered index entries and a producer snapshot for a clean shutdown, and syncs the log. The
+  // log must not be used afterwards.
   Status Close();
-  // The same in two steps, for many logs with one sync: writes, and says what is to be synced (see
-  // PlanFlush); MarkFlushed ends it.
+  // Does the same as Close(), but leaves the sync to the caller, so that one sync can cover many logs. The
+  // caller carries out the plan and calls MarkFlushed(), as it does after PlanFlush().
   StatusOr<FlushPlan> PlanClose(FlushBy by);
-  // For a partition that is going away: renamed directory; nothing is written any more.
+  // Renames the log's directory to `directory`, for example when the partition is deleted. The rename is not
+  // synced.
   Status RenameDirectory(const std::string& directory);
-  // The same, and no power failure undoes it.
+  // Does the same as RenameDirectory(), and syncs the rename so that it survives a power failure.
   Status RenameDurably(const std::string& directory);
 
  private:
@@ -292,7 +344,7 @@ class Log {
   void ApplyBatches(const Batches& batches);
   void NoteEpoch(LeaderEpoch epoch, Offset start_offset);
   Status RollIfNeeded(const Batches& batches, int64_t now_ms);
-  // `dropping`: the active segment is removed next.
+  // Starts a new active segment. `dropping` is true if the caller deletes the old active segment next.
   Status Roll(Offset base_offset, int64_t now_ms, bool dropping = false);
   int64_t SegmentMs(Offset base_offset) const;
   StatusOr<uint64_t> UpperPosition(size_t segment, Offset upper_bound, bool may_block);
@@ -320,23 +372,26 @@ class Log {
   Offset log_start_offset_{0};
   Offset log_end_offset_{0};
   Offset recovery_point_{0};
-  uint64_t unflushed_bytes_ = 0;  // at most; means nothing where all is flushed
+  // An upper bound for the unflushed bytes. It is meaningless if the recovery point is at the log end.
+  uint64_t unflushed_bytes_ = 0;
   int64_t last_flush_ms_ = 0;
   std::unique_ptr<SegmentList> segments_;
   std::unique_ptr<ProducerStates> producers_;
   std::unique_ptr<ProducerSnapshotFiles> snapshots_;
   std::unique_ptr<LeaderEpochCache> epochs_;
   std::vector<std::string> deleted_files_;
-  uint64_t generation_ = 0;       // counts truncations: what was planned before one doesn't hold any more
-  bool epochs_assigned_ = false;  // there is an epoch without records that the file doesn't have
-  bool epochs_unsaved_ =
-      false;                 // the file lags behind (disk full): tried again with the next change or flush
-  ChangeCount epochs_file_;  // writes of the epochs' file
+  // The number of truncations and repairs. A change invalidates the flushes and compactions planned earlier.
+  uint64_t generation_ = 0;
+  // True if the cache contains an epoch that has no records yet and is not in the checkpoint file.
+  bool epochs_assigned_ = false;
+  // True if the checkpoint file is out of date. It is written by the next flush at the latest.
+  bool epochs_unsaved_ = false;
+  ChangeCount epochs_file_;                     // The writes of the leader epoch checkpoint.
   std::shared_ptr<env::File> unsynced_epochs_;  // The descriptor of the last write, until a flush takes it.
   std::unique_ptr<LoadFindings> load_findings_;
-  ChangeCount directory_entries_;
-  ChangeCount parent_entries_;  // our own name, in the log directory
-  // Until its files are there: what its partition.metadata is to say.
+  ChangeCount directory_entries_;  // The changes of the entries in the log's directory.
+  ChangeCount parent_entries_;     // The changes of this log's entry in its parent directory.
+  // The topic id for partition.metadata. It is set only while a log from Begin() has no directory yet.
   std::optional<TopicId> begun_;
 };
 

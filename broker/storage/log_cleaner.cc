@@ -41,7 +41,7 @@ class BatchWriter {
       : into_(into), index_interval_bytes_(index_interval_bytes) {}
 
   std::string& buffer() { return buffer_; }
-  // What was added to the buffer since the last call is one batch, or nothing.
+  // Must be called after each batch that is added to buffer(). It is harmless if nothing was added.
   Status Added() {
     if (buffer_.size() > seen_) {
       headers_.push_back(DecodeBatchHeader(buffer_.data() + seen_));
@@ -139,7 +139,7 @@ StatusOr<std::unique_ptr<LogCleaner>> LogCleaner::Plan(Log& log, const Cleanline
     const ProducerBatch* last = entry.last_batch();
     round->last_records_[id] = {last == nullptr ? kNoOffset : last->last_offset, entry.epoch};
   }
-  // A transaction's marker may lie past what is cleaned.
+  // All segments are searched, because the marker of a transaction may be beyond the range that is compacted.
   for (size_t i = 0; i < log.segments_->size(); ++i) {
     Segment& segment = log.segments_->at(i);
     if (!segment.maybe_has_transaction_index()) continue;
@@ -158,7 +158,7 @@ StatusOr<std::unique_ptr<env::File>> LogCleaner::OpenSegment(const SegmentToClea
   return file;
 }
 
-// False: the map is full.
+// Adds the keys of `batch` to the offset map. Returns false if the map is full.
 StatusOr<bool> LogCleaner::MapBatch(std::string_view batch, CleanedTransactions& transactions) {
   const BatchHeader header = DecodeBatchHeader(batch.data());
   if (header.last_offset() < cleanliness_.first_dirty) return true;
@@ -310,11 +310,13 @@ Status LogCleaner::Install(Log& log) {
   }
   if (swapped.ok()) swapped = file_system_.SyncDirectory(directory_);
   if (!swapped.ok()) {
-    // Nothing has been taken away yet. A *.swap that stays would overwrite the log at the next start.
+    // No old segment has been removed yet. The *.swap files must not remain, because the next start would
+    // install them over the log.
     for (const std::string_view suffix : kSuffixes) (void)file_system_.Remove(swap.Path(suffix));
     return swapped;
   }
-  // From here on a crash ends with the cleaned segment, and a failure leaves a log that only a restart mends.
+  // This is the commit point. After a crash, the next start completes the replacement. After a failure, the
+  // log is inconsistent until the broker restarts.
   cleaned_.reset();
   if (const Status replaced = Replace(log, base); !replaced.ok())
     return MakeStatus(StatusCode::kDataLoss, "{}: cleaned segments can't be put in place: {}", name_,

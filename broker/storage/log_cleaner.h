@@ -1,16 +1,25 @@
-// Compaction of one log: for each key the last record stays (KIP-58, KIP-354, KIP-534). One object is one
-// round. As in Kafka the cleaned segments are written beside the log as *.cleaned, synced, renamed to *.swap,
-// and take the place of the old ones; LogLoader finishes or drops what a crash interrupts.
+// Compacts one log, which keeps only the last record for each key (KIP-58, KIP-354, KIP-534). Each LogCleaner
+// object performs one round of compaction, and is used by one caller at a time.
 //
-//   in the lane:                 Judge, Plan
-//   on an I/O thread, no lane:   BuildOffsetMap; then for each group CleanGroup
-//   in the lane, may block:      Install (after each CleanGroup)
+// As in Kafka, a cleaned segment is written to *.cleaned files, synced, renamed to *.swap, and finally
+// renamed to replace the old segments. After a crash, LogLoader completes or discards the interrupted
+// replacement.
 //
-// Memory: the offset map, which grows with the number of keys up to its limit, and a few hundred KiB.
+// A round consists of the following calls:
+// - Judge() and Plan() run in the lane of the log.
+// - BuildOffsetMap() runs on an I/O thread, without the lane.
+// - Until done() is true, CleanGroup() runs on an I/O thread without the lane, and is followed by Install(),
+//   which runs in the lane and blocks.
 //
-// Failures: kAborted = the log changed under the round (deleted, truncated, retention): begin anew later.
-// kDataLoss with a corrupt batch: the log can't be cleaned, but goes on. Others as those of Log. What a
-// failed or dropped round left is removed by the destructor.
+// A round needs a few hundred KiB of memory and the offset map, which grows with the number of keys up to its
+// limit.
+//
+// The methods fail like those of Log, and in two more ways:
+// - kAborted means that deletion, truncation or retention has changed the log during the round. The caller
+//   should start a new round later.
+// - kDataLoss is also returned for a corrupt batch. The log then cannot be compacted, but remains usable.
+//
+// The destructor removes the temporary files of a failed or abandoned round.
 #pragma once
 
 #include <atomic>
@@ -31,9 +40,11 @@
 namespace dohle::storage {
 
 struct CleaningLimits {
-  uint64_t offset_map_bytes = uint64_t{128} << 20;  // log.cleaner.dedupe.buffer.size / log.cleaner.threads
+  // The memory limit of the offset map, which is log.cleaner.dedupe.buffer.size / log.cleaner.threads.
+  uint64_t offset_map_bytes = uint64_t{128} << 20;
 };
 
+// The sizes and numbers of the segments that a round has replaced and produced.
 struct CleaningResult {
   uint64_t bytes_before = 0;
   uint64_t bytes_after = 0;
@@ -43,10 +54,12 @@ struct CleaningResult {
 
 class LogCleaner {
  public:
-  // What there is to clean. With compaction lags it reads segments' times, and may block.
+  // Determines how much of `log` can be compacted. `cleaned_to` is its entry in the cleaner checkpoint. If
+  // the topic has a compaction lag, this reads timestamps from the segments and may block.
   static StatusOr<Cleanliness> Judge(Log& log, std::optional<Offset> cleaned_to, Offset high_watermark,
                                      int64_t now_ms);
-  // A round over what `cleanliness` says is due. Reads transaction indexes.
+  // Creates a round that compacts the range in `cleanliness`. It reads indexes, so it may block. `hash_key`
+  // should be random (see OffsetMap).
   static StatusOr<std::unique_ptr<LogCleaner>> Plan(Log& log, const Cleanliness& cleanliness,
                                                     const CleaningLimits& limits, const HashKey& hash_key,
                                                     int64_t now_ms);
@@ -60,13 +73,15 @@ class LogCleaner {
   bool step_complete() const { return !cursor_.has_value(); }
   // Returns the number of bytes that the last call of either function has read and written.
   uint64_t step_bytes() const { return step_bytes_; }
+  // Returns true if all groups of segments are installed. It is meaningful only after the offset map is
+  // complete.
   bool done() const { return next_group_ >= groups_.size(); }
-  // Writes the next group's *.cleaned files and syncs them.
+  // Compacts the next group of segments into *.cleaned files, and syncs them.
   Status CleanGroup(const std::atomic<bool>& stop, uint64_t max_bytes = UINT64_MAX);
-  // Puts them in the place of the old ones.
+  // Replaces the segments of that group with the cleaned segment.
   Status Install(Log& log);
 
-  // Once done: what goes into cleaner-offset-checkpoint.
+  // Returns the new entry for cleaner-offset-checkpoint. It is valid once done() is true.
   Offset cleaned_to() const { return latest_offset_ + 1; }
   const CleaningResult& result() const { return result_; }
   uint64_t offset_map_bytes() const { return map_.bytes(); }
@@ -104,7 +119,7 @@ class LogCleaner {
   LastRecords last_records_;
   std::vector<AbortedTransactionEntry> aborted_;
   std::optional<CleanedTransactions> transactions_;
-  std::optional<Offset> cleaned_;  // the base of the *.cleaned files that are there
+  std::optional<Offset> cleaned_;  // The base offset of the existing *.cleaned files, if any.
   bool cleaned_has_aborted_ = false;
   CleaningResult result_;
   // The place at which an incomplete step continues.

@@ -1,4 +1,4 @@
-// Compaction: a crash at any step of it loses nothing.
+// Tests that a crash at any step of a compaction loses no records.
 #include <gtest/gtest.h>
 
 #include <random>
@@ -12,8 +12,8 @@ namespace {
 
 using testing::Contents;
 
-// The whole of it, with the disk failing at the n-th operation, then a crash of the process or a loss of
-// power.
+// Runs a whole compaction in which the disk fails at the n-th operation. A process crash or a power failure
+// follows.
 class LogCleanerCrashTest : public testing::LogCleanerFixture {
  protected:
   void FailAt(int64_t operation, bool power) {
@@ -47,7 +47,7 @@ class LogCleanerCrashTest : public testing::LogCleanerFixture {
     for (const auto& entry : *entries) {
       EXPECT_TRUE(!entry.name.ends_with(".swap") && !entry.name.ends_with(".cleaned")) << entry.name;
     }
-    // And goes on.
+    // The log must still accept appends and compactions.
     Put("key-0", "after");
     expected["key-0"] = "after";
     cleaned_to_.reset();

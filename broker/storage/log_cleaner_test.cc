@@ -1,4 +1,4 @@
-// Compaction: which records stay.
+// Tests which records survive compaction.
 #include "broker/storage/log_cleaner.h"
 
 #include <gtest/gtest.h>
@@ -17,7 +17,7 @@ class LogCleanerTest : public testing::LogCleanerFixture {};
 
 using Strings = std::vector<std::string>;
 
-TEST_F(LogCleanerTest, TheLastRecordOfAKeyStays) {
+TEST_F(LogCleanerTest, KeepsLastRecordOfEachKey) {
   Put("a", "1");
   Put("b", "1", kafka::Codec::kZstd);
   Put("a", "2");
@@ -40,14 +40,14 @@ TEST_F(LogCleanerTest, TheLastRecordOfAKeyStays) {
   EXPECT_EQ(rebuilt.base_offset, Offset(3));
   EXPECT_EQ(rebuilt.last_offset(), Offset(5));
   EXPECT_EQ(rebuilt.record_count, 1);
-  // What is read from an offset that is gone goes on behind it.
+  // A read at a removed offset continues with the next record, also after the log is reopened.
   Flush();
   Open();
   EXPECT_EQ(log_->log_end_offset(), Offset(9));
   EXPECT_EQ(Records().size(), 6u);
 }
 
-// A batch whose LZ4 says that its blocks depend on each other: there is one, stored as it is.
+// Returns an LZ4 batch whose frame declares dependent blocks. The frame has a single uncompressed block.
 std::string DependentLz4(std::vector<testing::TestRecord> records) {
   testing::TestBatch batch;
   batch.attributes = static_cast<int16_t>(kafka::Codec::kLz4);
@@ -58,7 +58,7 @@ std::string DependentLz4(std::vector<testing::TestRecord> records) {
   return testing::Assemble(batch, head + size + data + std::string(4, '\0'));
 }
 
-TEST_F(LogCleanerTest, Lz4ThatNobodyReadsIsMadeReadable) {
+TEST_F(LogCleanerTest, RewritesLz4WithDependentBlocks) {
   Append(DependentLz4({{"a", "1"}, {"b", "1"}}));
   Append(DependentLz4({{"c", "1"}}));
   Put("a", "2");
@@ -69,7 +69,7 @@ TEST_F(LogCleanerTest, Lz4ThatNobodyReadsIsMadeReadable) {
   EXPECT_EQ(DecodeBatchHeader(Batches()[1].data()).codec(), 3);
 }
 
-TEST_F(LogCleanerTest, ALostTailIsNoHoleOfCompaction) {
+TEST_F(LogCleanerTest, DistinguishesLostTailFromCompactionGap) {
   for (int i = 0; i < 4; ++i) Put("a", "1");
   Roll();
   for (int i = 0; i < 4; ++i) Put("b", "1");
@@ -81,7 +81,8 @@ TEST_F(LogCleanerTest, ALostTailIsNoHoleOfCompaction) {
   Put("d", "1");
   Roll();
   Put("e", "1");
-  // As after a loss of power: of what wasn't flushed a later file is there, of an earlier one only a part.
+  // This simulates a power failure in which a later unflushed segment survives, but only a part of an earlier
+  // one does.
   Open();
   ASSERT_EQ(log_->log_end_offset(), Offset(11));
   const std::string path = "/d/t-0/00000000000000000008.log";
@@ -90,11 +91,11 @@ TEST_F(LogCleanerTest, ALostTailIsNoHoleOfCompaction) {
   Open();
   EXPECT_EQ(log_->log_end_offset(), Offset(9));
   EXPECT_EQ(Records().back(), "8 c=1");
-  // What compaction has left out is still no loss.
+  // The gaps that compaction has left are still not treated as a loss.
   EXPECT_EQ(Records().size(), 6u);
 }
 
-TEST_F(LogCleanerTest, SegmentsFollowOnEachOtherWhereACompactedLeaderLeavesOffsetsOut) {
+TEST_F(LogCleanerTest, SegmentsStayContiguousWhenCompactedLeaderSkipsOffsets) {
   const auto replicate = [&](int64_t offset) {
     kafka::BatchOptions options;
     options.base_offset = Offset(offset);
@@ -111,7 +112,7 @@ TEST_F(LogCleanerTest, SegmentsFollowOnEachOtherWhereACompactedLeaderLeavesOffse
   EXPECT_EQ(Records().size(), 6u);
 }
 
-TEST_F(LogCleanerTest, TombstonesGoAfterTheirHorizon) {
+TEST_F(LogCleanerTest, RemovesTombstonesAfterDeleteHorizon) {
   Put("a", "1");
   Put("b", "1");
   Delete("a");
@@ -134,7 +135,7 @@ TEST_F(LogCleanerTest, TombstonesGoAfterTheirHorizon) {
   EXPECT_EQ(Records(), (Strings{"1 b=1", "3 z=1", "4 y=1", "5 x=1"}));
 }
 
-TEST_F(LogCleanerTest, TheLastBatchOfAProducerStaysEmpty) {
+TEST_F(LogCleanerTest, KeepsLastBatchOfProducerWithoutRecords) {
   for (int i = 0; i < 3; ++i) {
     testing::TestBatch batch;
     batch.producer_id = ProducerId(7);
@@ -153,12 +154,12 @@ TEST_F(LogCleanerTest, TheLastBatchOfAProducerStaysEmpty) {
   EXPECT_EQ(emptied.record_count, 0);
   EXPECT_EQ(emptied.last_offset(), Offset(2));
   EXPECT_EQ(emptied.last_sequence(), 2);
-  // The sequence goes on, even when the state has to be read out of the batches.
+  // The producer can continue its sequence even if its state has to be rebuilt from the batches.
   Open();
   Append(testing::ProducerBatchOf(7, 0, 3, 1));
 }
 
-TEST_F(LogCleanerTest, AbortedRecordsGoAndThenTheirMarkers) {
+TEST_F(LogCleanerTest, RemovesAbortedRecordsAndLaterTheirMarkers) {
   const auto transaction = [&](int64_t id, int sequence, const std::string& value, bool abort) {
     testing::TestBatch batch;
     batch.producer_id = ProducerId(id);
@@ -179,7 +180,7 @@ TEST_F(LogCleanerTest, AbortedRecordsGoAndThenTheirMarkers) {
   Clean();
   EXPECT_EQ(Records(), (Strings{"0 a=committed", "6 z=1", "9 y=1"}));
   EXPECT_EQ(Batches().size(), 10u) << "producers are alive and markers have emptied batches before them";
-  // Everything that is aborted is still listed.
+  // All aborted transactions are still in the transaction index.
   auto read = log_->Read({.offset = Offset(0),
                           .max_bytes = 1 << 20,
                           .upper_bound = log_->log_end_offset(),
@@ -187,7 +188,8 @@ TEST_F(LogCleanerTest, AbortedRecordsGoAndThenTheirMarkers) {
   ASSERT_TRUE(read.ok());
   EXPECT_EQ(read->aborted.size(), 3u);
 
-  // Once the producers are forgotten the emptied batches go; the markers go a horizon later.
+  // The empty batches are removed once their producers have expired. The markers are removed after their
+  // delete horizon.
   now_ms_ += config_.producer_id_expiration_ms;
   ASSERT_TRUE(log_->ApplyRetention(now_ms_, log_->log_end_offset()).ok());
   Roll();
@@ -205,7 +207,7 @@ TEST_F(LogCleanerTest, AbortedRecordsGoAndThenTheirMarkers) {
   EXPECT_EQ(Records().size(), 5u);
 }
 
-TEST_F(LogCleanerTest, AnOpenTransactionStopsIt) {
+TEST_F(LogCleanerTest, StopsAtOpenTransaction) {
   Put("a", "1");
   Put("a", "2");
   Roll();
@@ -225,7 +227,7 @@ TEST_F(LogCleanerTest, AnOpenTransactionStopsIt) {
   EXPECT_EQ(cleaned_to_, Offset(2));
 }
 
-TEST_F(LogCleanerTest, WhatIsEmptiedKeepsNothingFromBeingDeleted) {
+TEST_F(LogCleanerTest, EmptiedSegmentDoesNotBlockRetention) {
   config_.cleanup_delete = true;
   config_.retention_ms = 1000;
   Open();
@@ -236,7 +238,7 @@ TEST_F(LogCleanerTest, WhatIsEmptiedKeepsNothingFromBeingDeleted) {
   ASSERT_EQ(Records().size(), 1u);
   const Offset end = log_->log_end_offset();
   const auto segments = static_cast<int>(log_->segment_count());
-  // Who reads within the hole is led to what follows, as long as that is there.
+  // The empty segment is kept as long as the following records exist, so that a read in the gap reaches them.
   EXPECT_EQ(*log_->ApplyRetention(now_ms_ + 1000, end), 0);
   EXPECT_EQ(*log_->ApplyRetention(now_ms_ + 1001, end), segments - 1);
   EXPECT_EQ(log_->log_start_offset(), end);
@@ -262,11 +264,11 @@ TEST_F(LogCleanerTest, CompactionLagsAndRatio) {
   log_->set_config(std::make_shared<LogConfig>(config_));
   judged = LogCleaner::Judge(*log_, Offset(1), Offset(2), now_ms_ + 501);
   EXPECT_TRUE(judged->due(0.5));
-  // The checkpoint of another life.
+  // A checkpoint beyond the log end is stale and is ignored.
   EXPECT_EQ(LogCleaner::Judge(*log_, Offset(99), Offset(2), now_ms_)->first_dirty, Offset(0));
 }
 
-TEST_F(LogCleanerTest, SmallSegmentsBecomeOneAndItsMapStaysSmall) {
+TEST_F(LogCleanerTest, MergesSmallSegments) {
   for (int i = 0; i < 400; ++i) {
     Put("key-" + std::to_string(i % 5), std::to_string(i));
   }
@@ -275,17 +277,17 @@ TEST_F(LogCleanerTest, SmallSegmentsBecomeOneAndItsMapStaysSmall) {
   Clean();
   Put("key-0", "395");
   Roll();
-  // By their sizes before, as Kafka does: so it takes a second round.
+  // As in Kafka, segments are grouped by their sizes before compaction, so the merge needs a second round.
   Clean();
   EXPECT_EQ(log_->segment_count(), 2u);
   EXPECT_EQ(Table().size(), 5u);
   EXPECT_EQ(Table()["key-4"], "399");
   EXPECT_LE(Records().size(), 5u + 2000 / 70);
-  // The replaced files wait for their deletion.
+  // The replaced files are queued for deletion.
   EXPECT_GE(log_->TakeDeletedFiles().size(), (before - 1) * 3);
 }
 
-TEST_F(LogCleanerTest, AFullMapCleansAsFarAsItReaches) {
+TEST_F(LogCleanerTest, CompactsInSeveralRoundsWhenOffsetMapIsFull) {
   Contents expected;
   for (int i = 0; i < 300; ++i) {
     const std::string key = "key-" + std::to_string(i % 100);
@@ -303,7 +305,7 @@ TEST_F(LogCleanerTest, AFullMapCleansAsFarAsItReaches) {
   EXPECT_EQ(cleaned_to_, Offset(300));
 }
 
-TEST_F(LogCleanerTest, ATruncatedLogIsLeftAlone) {
+TEST_F(LogCleanerTest, AbortsWhenLogIsTruncated) {
   Put("a", "1");
   Put("a", "2");
   Roll();
@@ -327,9 +329,9 @@ TEST_F(LogCleanerTest, ACorruptBatchIsReportedAndNothingChanges) {
   Put("a", "last");
 }
 
-// Apache Kafka begins a segment where the first batch does that it copies: of a compacted log with a hole
-// before it, which no cleaner's checkpoint tells of.
-TEST_F(LogCleanerTest, NorIsAHoleBelowTheRecoveryPoint) {
+// Apache Kafka starts a segment at the first batch that it replicates. If the leader's log is compacted, this
+// leaves a gap that the follower's cleaner checkpoint does not explain.
+TEST_F(LogCleanerTest, GapBelowRecoveryPointIsNotTreatedAsLostTail) {
   for (int i = 0; i < 3; ++i) Put("a", "x");
   std::string copied = testing::SimpleBatch(2);
   kafka::SetBaseOffset(copied.data(), Offset(200));
@@ -342,13 +344,13 @@ TEST_F(LogCleanerTest, NorIsAHoleBelowTheRecoveryPoint) {
   EXPECT_EQ(log_->log_end_offset(), Offset(3)) << "what is missing there may have been lost";
 }
 
-TEST_F(LogCleanerTest, HolesAreNoLostTail) {
+TEST_F(LogCleanerTest, CompactionGapsAreNotTreatedAsLostTail) {
   for (int i = 0; i < 100; ++i) Put("a", std::string(50, 'x'));
   Roll();
   Put("a", "last");
   Clean();
   const Offset end = log_->log_end_offset();
-  // Deletion now, and nothing was ever flushed as far as the checkpoint knows.
+  // The policy changes to deletion, and the checkpointed recovery point is still 0.
   config_.cleanup_compact = false;
   config_.cleanup_delete = true;
   for (int i = 0; i < 50; ++i) Put("b", std::string(50, 'x'));

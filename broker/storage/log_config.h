@@ -1,6 +1,6 @@
-// What a topic's configuration means to its logs. One immutable value per topic, shared by its partitions;
-// names and defaults are Kafka's (topic configs, 4.3). Units are part of the names; -1 means «no limit»
-// where Kafka says so.
+// Defines the topic settings that affect a log. All partitions of a topic share one immutable LogConfig. The
+// names and defaults are those of Kafka 4.3's topic configs, and -1 means "no limit" wherever it does in
+// Kafka.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,8 @@ namespace dohle::storage {
 
 enum class TimestampType : uint8_t { kCreateTime, kLogAppendTime };
 
-// compression.type: «producer» keeps what came, anything else is stored so.
+// The values of compression.type. kProducer keeps the producer's codec. With any other value, the broker
+// stores all batches with that codec.
 enum class CompressionPolicy : int8_t {
   kProducer = -1,
   kNone = 0,
@@ -28,15 +29,15 @@ struct LogConfig {
   int32_t segment_index_bytes = 10 << 20;              // segment.index.bytes
   int32_t index_interval_bytes = 4096;                 // index.interval.bytes
 
-  // Flushing. INT64_MAX: left to the background flush.
+  // Flushing. With INT64_MAX, only the background flush syncs the log.
   int64_t flush_messages = INT64_MAX;  // flush.messages
   int64_t flush_ms = INT64_MAX;        // flush.ms
 
   // Retention
-  bool cleanup_delete = true;                            // cleanup.policy contains «delete»
-  bool cleanup_compact = false;                          // cleanup.policy contains «compact»
-  int64_t retention_ms = int64_t{7} * 24 * 3600 * 1000;  // retention.ms, -1: for ever
-  int64_t retention_bytes = -1;                          // retention.bytes, -1: without bound
+  bool cleanup_delete = true;                            // True if cleanup.policy contains "delete".
+  bool cleanup_compact = false;                          // True if cleanup.policy contains "compact".
+  int64_t retention_ms = int64_t{7} * 24 * 3600 * 1000;  // retention.ms, or -1 for no limit
+  int64_t retention_bytes = -1;                          // retention.bytes, or -1 for no limit
   int64_t file_delete_delay_ms = 60'000;                 // file.delete.delay.ms
 
   // Compaction
@@ -55,7 +56,7 @@ struct LogConfig {
   int64_t timestamp_before_max_ms = INT64_MAX;                   // message.timestamp.before.max.ms
   int64_t timestamp_after_max_ms = 3'600'000;                    // message.timestamp.after.max.ms
 
-  // Producers; broker-wide in Kafka (producer.id.expiration.ms, transactional.id… don't concern a log).
+  // producer.id.expiration.ms, which is a broker setting in Kafka and applies to all topics.
   int64_t producer_id_expiration_ms = 86'400'000;
 
   // Replication

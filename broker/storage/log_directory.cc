@@ -10,7 +10,8 @@
 namespace dohle::storage {
 namespace {
 
-// {"version":0,"brokerEpoch":13}; other fields, spaces and their order don't matter.
+// Extracts the epoch from text such as {"version":0,"brokerEpoch":13}. Other fields, whitespace and the order
+// of the fields are ignored.
 BrokerEpoch ParseBrokerEpoch(std::string_view json) {
   constexpr std::string_view kKey = "\"brokerEpoch\"";
   size_t at = json.find(kKey);
@@ -57,7 +58,7 @@ Status LogDirectory::ReadCleanShutdownMark() {
   return file_system_.SyncDirectory(path_);
 }
 
-// A corrupt checkpoint costs a longer recovery, no more.
+// Treats a corrupt checkpoint as empty, so that it does not prevent the broker from starting.
 StatusOr<OffsetCheckpoint> LogDirectory::ReadLenient(std::string_view name) const {
   auto offsets = ReadOffsetCheckpoint(file_system_, env::JoinPath(path_, name));
   if (offsets.status().code() != StatusCode::kDataLoss) return offsets;
@@ -86,7 +87,7 @@ Status LogDirectory::WriteIfChanged(std::string_view name, const OffsetCheckpoin
   const size_t hash = std::hash<std::string>()(text);
   const auto written = written_.find(name);
   if (written != written_.end() && written->second == hash) return OkStatus();
-  written_.erase(name);  // whatever becomes of this attempt
+  written_.erase(name);  // If the write fails, the content of the file is unknown.
   DOHLE_RETURN_IF_ERROR(file_system_.WriteWhole(env::JoinPath(path_, name), text));
   written_.emplace(name, hash);
   return OkStatus();
@@ -112,7 +113,7 @@ Status LogDirectory::WriteCheckpoints(const std::vector<PartitionCheckpoint>& pa
     if (partition.high_watermark) high_watermarks[partition.partition] = *partition.high_watermark;
     if (partition.cleaned_to) cleaned[partition.partition] = *partition.cleaned_to;
   };
-  // Without a recovery point: nobody vouches for them.
+  // Logs that could not be loaded get no recovery point, so that the next start recovers them completely.
   for (const auto& [name, partition] : unloaded_) add(partition);
   for (const PartitionCheckpoint& partition : partitions) {
     if (partition.directory_id != properties_.directory_id) continue;

@@ -1,7 +1,9 @@
-// One entry of log.dirs: whom it belongs to, its lock, its checkpoints, the partitions in it.
+// Represents one entry of log.dirs, with its meta.properties, its lock, its checkpoint files and the list of
+// its partitions.
 //
-// Owned by LogRegistry. After an I/O error of the device it is offline: the partitions in it are to be taken
-// away, the others go on (KIP-112).
+// A LogDirectory is owned by LogRegistry and is not thread-safe. After an I/O error of the device, it is
+// marked offline. Its partitions must then be taken offline, while the other directories keep working
+// (KIP-112).
 #pragma once
 
 #include <cstdint>
@@ -29,60 +31,71 @@ inline constexpr std::string_view kCleanShutdownFile = ".kafka_cleanshutdown";
 inline constexpr std::string_view kLockFile = ".lock";
 inline constexpr std::string_view kMetadataPartition = "__cluster_metadata-0";
 
+// The directory of a partition, as it was found on the disk.
 struct StoredPartition {
   TopicPartition partition;
   PartitionDirectoryKind kind = PartitionDirectoryKind::kCurrent;
   std::string path;
 };
 
-// What a directory's checkpoints say of one partition; collected by the replica layer from its lanes.
+// The checkpoint entries of one partition. The replica layer collects them from the partitions' lanes.
 struct PartitionCheckpoint {
   TopicPartition partition;
   DirectoryId directory_id;
   Offset recovery_point;
-  std::optional<Offset> log_start_offset;  // if Log::needs_log_start_checkpoint()
+  std::optional<Offset> log_start_offset;  // It is set if Log::needs_log_start_checkpoint() is true.
   std::optional<Offset> high_watermark;
-  std::optional<Offset> cleaned_to;  // by the log cleaner
+  std::optional<Offset> cleaned_to;  // The offset below which the log is compacted.
 };
 
 class LogDirectory {
  public:
-  // Takes the lock, reads what the last run left, and takes the clean-shutdown mark away: from here on a
-  // crash is a crash. kFailedPrecondition: another process has the directory. kNotFound: not formatted.
+  // Locks the directory and reads its meta.properties and checkpoints. It also removes the clean shutdown
+  // file, so that the next start recognizes a crash. Returns kFailedPrecondition if another process holds the
+  // lock, and kNotFound if the directory is not formatted. `file_system` must outlive the result.
   static StatusOr<std::unique_ptr<LogDirectory>> Open(env::FileSystem& file_system, const std::string& path);
 
   const std::string& path() const { return path_; }
   const MetaProperties& properties() const { return properties_; }
+  // Returns true if the previous process shut down cleanly.
   bool clean_shutdown() const { return clean_shutdown_; }
-  // Of the last clean shutdown: goes into the registration, so that the controller knows that nothing was
-  // lost (KIP-966). -1: unknown.
+  // Returns the broker epoch at the last clean shutdown, or -1 if it is unknown. The broker sends it in its
+  // registration, so that the controller knows that no records were lost (KIP-966).
   BrokerEpoch previous_broker_epoch() const { return previous_broker_epoch_; }
-  // Of who ended cleanly without having heard whether its registration was taken: who comes next goes on
-  // under it, for the controller may know it by an epoch that nobody here has heard of. Zero: there is none.
+  // Returns the incarnation id of the previous process if that process shut down cleanly before it received a
+  // response to its registration. Otherwise, it returns zero. The new process reuses the id, because the
+  // controller may have registered it with a broker epoch that this node never received.
   const Uuid& unheard_incarnation() const { return unheard_incarnation_; }
+  // These two methods return the checkpoints as Open() has read them.
   const OffsetCheckpoint& recovery_points() const { return recovery_points_; }
   const OffsetCheckpoint& log_start_offsets() const { return log_start_offsets_; }
 
-  // Without the metadata log.
+  // Lists the partition directories, except for that of the metadata log.
   StatusOr<std::vector<StoredPartition>> ListPartitions() const;
 
-  // Of all that exist here; those of other directories are passed over, and what isn't listed is forgotten.
-  // What hasn't changed isn't written again, but for the high watermarks: a disk that fails is noticed at
-  // rest, too. After WriteAllAgain it is, once, whoever has touched the files meanwhile.
+  // Writes the four checkpoint files. `partitions` must contain every partition in this directory, because
+  // all other entries are dropped (but see KeepCheckpointsOf()). Partitions of other directories are ignored.
+  //
+  // A file is written only if its content has changed. The exception is the high watermark checkpoint, which
+  // is always written so that an idle broker also notices a failing disk.
   Status WriteCheckpoints(const std::vector<PartitionCheckpoint>& partitions);
+  // Makes the next WriteCheckpoints() write all files, in case another program has modified them.
   void WriteAllAgain() { written_.clear(); }
-  // What the checkpoints say of a partition that couldn't be loaded stays in them for the next start, or
-  // until it is forgotten.
+  // Preserves the checkpoint entries of a partition that could not be loaded, except for its recovery point.
+  // WriteCheckpoints() includes them until ForgetCheckpointsOf() is called, so that the next start can use
+  // them.
   void KeepCheckpointsOf(const TopicPartition& partition);
   void ForgetCheckpointsOf(const TopicPartition& partition) { unloaded_.erase(partition); }
   StatusOr<OffsetCheckpoint> ReadHighWatermarks() const;
   StatusOr<OffsetCheckpoint> ReadCleanerOffsets() const;
-  // Every log is closed and the checkpoints are written: the next start scans nothing.
+  // Writes the clean shutdown file, which lets the next start skip recovery. All logs must be closed and the
+  // checkpoints must be written. The next start returns the arguments from previous_broker_epoch() and
+  // unheard_incarnation().
   Status MarkCleanShutdown(BrokerEpoch broker_epoch, const Uuid& unheard_incarnation = Uuid());
 
   bool offline() const { return offline_; }
   void MarkOffline() { offline_ = true; }
-  // Null where its file system can't be synced as a whole.
+  // Returns a handle for syncing the directory's whole file system, or null if that is not supported.
   const std::shared_ptr<env::WholeFileSystem>& whole_file_system() const { return whole_file_system_; }
   StatusOr<env::SpaceInfo> Space() const { return file_system_.Space(path_); }
 
@@ -105,7 +118,8 @@ class LogDirectory {
   OffsetCheckpoint recovery_points_;
   OffsetCheckpoint log_start_offsets_;
   std::map<TopicPartition, PartitionCheckpoint> unloaded_;
-  std::map<std::string_view, size_t> written_;  // by name of a checkpoint: the hash of what it says
+  // The hash of the last written content of each checkpoint, by file name.
+  std::map<std::string_view, size_t> written_;
 };
 
 }  // namespace dohle::storage

@@ -1,4 +1,4 @@
-// What a log does when the disk is full, read-only, broken, or out of file descriptors.
+// Tests a log on a disk that is full, read-only or failing, and without available file descriptors.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -57,7 +57,8 @@ class LogFaultTest : public ::testing::Test {
     log_->MarkFlushed(*plan, 1);
   }
   uint64_t FileSize(const std::string& path) { return file_system_.ReadWhole(path)->size(); }
-  // Each entry of both indexes names the last offset of a batch, the offset index where it begins as well.
+  // Checks that every entry of both indexes refers to the last offset of a batch, and that the offset index
+  // also has the batch's position.
   void CheckIndexes(const std::string& segment) {
     const std::string log = *file_system_.ReadWhole(segment + ".log");
     std::map<int64_t, BatchHeader> by_position;
@@ -90,7 +91,7 @@ class LogFaultTest : public ::testing::Test {
   std::unique_ptr<Log> log_;
 };
 
-TEST_F(LogFaultTest, AFullDiskRefusesAndLosesNothing) {
+TEST_F(LogFaultTest, FullDiskRejectsAppendsAndLosesNothing) {
   int appended = 0;
   disk_.set_capacity(disk_.used_bytes() + 10'000);
   Status status;
@@ -119,7 +120,7 @@ TEST_F(LogFaultTest, AnIoErrorIsDataLoss) {
   EXPECT_EQ(plan->Execute().code(), StatusCode::kDataLoss);
 }
 
-TEST_F(LogFaultTest, AReadOnlyDiskIsNamedSo) {
+TEST_F(LogFaultTest, ReadOnlyDiskReturnsPermissionDenied) {
   ASSERT_TRUE(Append().ok());
   disk_.AddFault({.op = env::DiskOp::kWrite, .kind = env::DiskFaultKind::kReadOnly});
   EXPECT_EQ(Append().code(), StatusCode::kPermissionDenied);
@@ -163,7 +164,7 @@ TEST_F(LogFaultTest, RetentionFreesAFullDisk) {
   EXPECT_EQ(log_->log_end_offset(), Offset(205));
 }
 
-TEST_F(LogFaultTest, WithoutANewSegmentAllButTheLastAreDeleted) {
+TEST_F(LogFaultTest, RetentionDeletesAllButActiveSegmentWhenRollFails) {
   for (int i = 0; i < 40; ++i) ASSERT_TRUE(Append().ok());
   const auto segments = log_->segment_count();
   disk_.AddFault({.pattern = "*/" + SegmentFileName(Offset(200), kLogSuffix),
@@ -180,7 +181,7 @@ TEST_F(LogFaultTest, WithoutANewSegmentAllButTheLastAreDeleted) {
   EXPECT_EQ(*log_->ApplyRetention(late_ms, Offset(200)), 1);
 }
 
-TEST_F(LogFaultTest, TooManyOpenFilesPasses) {
+TEST_F(LogFaultTest, RecoversFromTooManyOpenFiles) {
   ASSERT_TRUE(Append().ok());
   Flush();  // Only synced files are closed.
   log_->CloseIdleFiles();
@@ -193,11 +194,11 @@ TEST_F(LogFaultTest, TooManyOpenFilesPasses) {
   EXPECT_TRUE(Read(0).ok());
 }
 
-TEST_F(LogFaultTest, ACorruptSealedSegmentHurtsItsReadersOnly) {
+TEST_F(LogFaultTest, CorruptSealedSegmentAffectsOnlyItsReaders) {
   for (int i = 0; i < 40; ++i) ASSERT_TRUE(Append().ok());
   ASSERT_GT(log_->segment_count(), 2u);
   ASSERT_TRUE(log_->Close().ok());
-  // The magic byte of the first batch.
+  // Position 16 is the magic byte of the first batch.
   ASSERT_TRUE(disk_.Corrupt("/d/t-0/00000000000000000000.log", 16));
   ASSERT_TRUE(Open(200, true).ok());
   EXPECT_EQ(Read(0).status().code(), StatusCode::kDataLoss);
@@ -215,7 +216,7 @@ TEST_F(LogFaultTest, ATornTailAfterACleanShutdownIsRecoveredAnyway) {
   EXPECT_TRUE(Append().ok());
 }
 
-TEST_F(LogFaultTest, ColdReadsAreAnnounced) {
+TEST_F(LogFaultTest, NonBlockingReadReturnsUnavailableWhenNotCached) {
   for (int i = 0; i < 40; ++i) ASSERT_TRUE(Append().ok());
   disk_.set_cold_read_chance(1);
   ReadOptions options{.offset = Offset(7), .max_bytes = 100, .upper_bound = Offset(200)};
@@ -227,7 +228,8 @@ TEST_F(LogFaultTest, ColdReadsAreAnnounced) {
 
 TEST_F(LogFaultTest, AnAppendWhoseIndexEntryFailsLeavesNoTrace) {
   for (int64_t i = 0; i < 4; ++i) ASSERT_TRUE(Append(5, 1000 + i * 10).ok());
-  Flush();  // so that no index entry is in memory only, and the next one must look at the file
+  // The flush writes all buffered index entries, so that the next append has to read the index file.
+  Flush();
   const Offset end = log_->log_end_offset();
   const auto newest = log_->MaxTimestamp();
   ASSERT_TRUE(newest.ok() && newest->has_value());
@@ -242,16 +244,16 @@ TEST_F(LogFaultTest, AnAppendWhoseIndexEntryFailsLeavesNoTrace) {
   const auto later = log_->OffsetForTimestamp(500'000, Offset(INT64_MAX));
   ASSERT_TRUE(later.ok()) << later.status();
   EXPECT_FALSE(later->has_value());
-  // Other batches take the place of the lost one, with other offsets at its position.
+  // Other batches now occupy the position of the failed one, with different offsets.
   for (int64_t i = 0; i < 4; ++i) ASSERT_TRUE(Append(7, 2000 + i * 10).ok());
   ASSERT_TRUE(log_->Close().ok());
   CheckIndexes("/d/t-0/00000000000000000000");
 }
 
-TEST_F(LogFaultTest, WhatAFailedAppendLeftIsCutOffBeforeTheNext) {
+TEST_F(LogFaultTest, RemovesRemainsOfFailedAppendBeforeNextAppend) {
   ASSERT_TRUE(Append(5).ok());
   const uint64_t size = FileSize("/d/t-0/00000000000000000000.log");
-  // The batch is written, its index entry isn't, and cutting it off fails as well.
+  // The batch is written, its indexing fails, and the truncation that should remove it fails as well.
   for (int64_t i = 0; i < 3; ++i) ASSERT_TRUE(Append(5, 1000 + i * 10).ok());
   Flush();
   disk_.AddFault(
@@ -278,12 +280,12 @@ TEST_F(LogFaultTest, ASegmentIsNotSealedOverTheRemainsOfAFailedAppend) {
   disk_.ClearFaults();
   ASSERT_TRUE(log_->MaybeRoll(0, true).ok());
   ASSERT_TRUE(Append(1).ok());
-  // Had they stayed, the next segment wouldn't follow and would be dropped.
+  // If the remains had stayed, the next segment would overlap them, and recovery would drop it.
   ASSERT_TRUE(Open(0).ok());
   EXPECT_EQ(log_->log_end_offset(), Offset(21));
 }
 
-TEST_F(LogFaultTest, WhatAFailedFlushDidNotSyncIsInTheNextOne) {
+TEST_F(LogFaultTest, NextFlushCoversDataOfFailedFlush) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     env::SimDisk disk(seed);
@@ -315,7 +317,7 @@ TEST_F(LogFaultTest, WhatAFailedFlushDidNotSyncIsInTheNextOne) {
   }
 }
 
-TEST_F(LogFaultTest, WhatChangesWhileTheDiskWorksIsNotMarkedAsFlushed) {
+TEST_F(LogFaultTest, ChangesDuringSyncAreNotMarkedAsFlushed) {
   ASSERT_TRUE(Append().ok());
   const auto plan = log_->PlanFlush();
   ASSERT_TRUE(plan.ok() && plan->Execute().ok());
@@ -324,7 +326,7 @@ TEST_F(LogFaultTest, WhatChangesWhileTheDiskWorksIsNotMarkedAsFlushed) {
   EXPECT_FALSE(log_->PlanFlush()->directories.empty()) << "the new segment's name isn't on the disk";
 }
 
-TEST_F(LogFaultTest, WhatTookThePlaceOfFlushedRecordsIsNotFlushed) {
+TEST_F(LogFaultTest, RecordsAppendedAfterTruncationAreNotMarkedAsFlushed) {
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(Append().ok());
   const auto plan = log_->PlanFlush();
   ASSERT_TRUE(plan.ok() && plan->Execute().ok());
@@ -336,14 +338,14 @@ TEST_F(LogFaultTest, WhatTookThePlaceOfFlushedRecordsIsNotFlushed) {
   EXPECT_EQ(log_->recovery_point(), Offset(20));
 }
 
-TEST_F(LogFaultTest, AFlushForWhichThereIsNoRoomLosesTrust) {
+TEST_F(LogFaultTest, SyncThatFailsOnFullDiskIsDataLoss) {
   ASSERT_TRUE(Append().ok());
   disk_.AddFault({.pattern = "*.log", .op = env::DiskOp::kSync, .kind = env::DiskFaultKind::kNoSpace});
-  // What the kernel couldn't write it may have dropped: no later sync proves anything.
+  // The kernel may have dropped the pages that it could not write, so a later successful sync proves nothing.
   EXPECT_EQ(log_->PlanFlush()->Execute().code(), StatusCode::kDataLoss);
 }
 
-TEST_F(LogFaultTest, AFullDiskDoesNotKeepAFlushFromTheDisk) {
+TEST_F(LogFaultTest, FlushSucceedsOnFullDisk) {
   for (int i = 0; i < 5; ++i) ASSERT_TRUE(Append().ok());
   Flush();
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(Append().ok());
@@ -353,7 +355,7 @@ TEST_F(LogFaultTest, AFullDiskDoesNotKeepAFlushFromTheDisk) {
 }
 
 TEST_F(LogFaultTest, AFullDiskWhileRollingLosesNothing) {
-  // Whatever write it is that fails first, in a roll or not, the log goes on afterwards.
+  // The log must remain usable whichever write fails first, during a roll or not.
   for (int skip = 0; skip < 60; ++skip) {
     const Offset before = log_->log_end_offset();
     disk_.AddFault(
@@ -382,7 +384,8 @@ TEST_F(LogFaultTest, AFullDiskWhileRollingLosesNothing) {
   }
 }
 
-// The next segment had its log, not yet its indexes; smaller batches still went into the one before.
+// The roll creates the new log file but fails on an index. Smaller batches then still fit into the previous
+// segment.
 TEST_F(LogFaultTest, ARollThatFailsHalfwayLeavesNoSegment) {
   while (log_->size_bytes() + SimpleBatch(5, 1000, 50).size() <= 3000) ASSERT_TRUE(Append(5).ok());
   const Offset base = log_->log_end_offset();
@@ -403,7 +406,7 @@ TEST_F(LogFaultTest, ARollThatFailsHalfwayLeavesNoSegment) {
   EXPECT_EQ(DecodeBatchHeader(testing::ReadSlice(read->records).data()).base_offset, base);
 }
 
-TEST_F(LogFaultTest, ABeginElsewhereWithoutRoomForFilesIsAnEmptyLog) {
+TEST_F(LogFaultTest, FullTruncationLeavesEmptyLogWhenFilesCannotBeCreated) {
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(Append().ok());
   disk_.AddFault({.pattern = "*/00000000000000000500.*",
                   .op = env::DiskOp::kOpen,

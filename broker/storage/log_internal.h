@@ -1,4 +1,4 @@
-// Shared by the sources of Log.
+// Declares the internal types that the source files of Log share.
 #pragma once
 
 #include <optional>
@@ -11,14 +11,15 @@
 
 namespace dohle::storage {
 
-// Whole batches that stand one after the other in memory.
+// A sequence of complete batches that are contiguous in memory. It does not own the bytes.
 struct Log::Batches {
   std::string_view bytes;
   std::vector<BatchHeader> headers;
 
-  // Takes batches as long as they are whole. kDataLoss if what follows can be no batch.
+  // Parses the complete batches at the start of `bytes`, and ignores an incomplete last batch. Returns
+  // kDataLoss if a header is implausible.
   static StatusOr<Batches> Parse(std::string_view bytes);
-  // The marker in a control batch that stands at `position`.
+  // Returns the transaction marker in the batch at byte `position`, or nothing if that batch is not a marker.
   std::optional<EndTransactionMarker> MarkerAt(const BatchHeader& header, size_t position) const {
     if (!header.control() || !header.has_producer()) return std::nullopt;
     return ParseEndTransactionMarker(bytes.substr(position, static_cast<size_t>(header.size())));

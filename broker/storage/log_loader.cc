@@ -91,14 +91,15 @@ Status LogLoader::Load() {
   log_.recovery_point_ = options_.clean_shutdown ? log_.log_end_offset_
                                                  : std::min(options_.recovery_point, log_.log_end_offset_);
   if (!options_.clean_shutdown) {
-    // Nobody knows what the last process had synced of names.
+    // It is unknown which directory entries the previous process has synced, so the next flush syncs them
+    // all.
     log_.directory_entries_.Add();
     log_.parent_entries_.Add();
     if (!log_.epochs_->entries().empty()) log_.epochs_file_.Add();
   }
   const bool epochs_cut = log_.epochs_->TruncateFromEnd(log_.log_end_offset_);
   if (log_.epochs_->TruncateFromStart(log_.log_start_offset_) || epochs_cut) log_.SaveEpochsSoon();
-  // The log may end where a batch does, and yet there was more.
+  // A snapshot beyond the log end shows that records were lost, even if the log ends at a batch boundary.
   if (log_.snapshots_->latest() > log_.log_end_offset_) cut_ = true;
   DOHLE_RETURN_IF_ERROR(LoadProducers(log_.log_end_offset_, options_.now_ms));
   const auto is_damage_checkpoint = [](const env::DirectoryEntry& entry) {
@@ -107,11 +108,13 @@ Status LogLoader::Load() {
   if (std::any_of(entries.begin(), entries.end(), is_damage_checkpoint))
     DOHLE_RETURN_IF_ERROR(LoadDamageCheckpoint());
   log_.unsynced_epochs_.reset();  // The first flush opens the file again. See CloseRecoveredFiles().
-  // No file that speaks of what was cut off may come back once the log has grown past it.
+  // The removal of files that describe lost records must be durable. Otherwise, a power failure could restore
+  // them after the log has reused those offsets.
   return cut_ ? options_.file_system->SyncDirectory(options_.directory) : OkStatus();
 }
 
-// *.deleted, *.cleaned; and the *.swap of a split that wasn't finished (KAFKA-6264).
+// Removes the *.deleted and *.cleaned files, and the *.swap files of an unfinished segment split
+// (KAFKA-6264).
 Status LogLoader::RemoveTemporaryFiles(std::vector<env::DirectoryEntry>& entries) {
   Offset first_cleaned(INT64_MAX);
   for (const env::DirectoryEntry& entry : entries) {
@@ -137,7 +140,8 @@ Status LogLoader::RemoveTemporaryFiles(std::vector<env::DirectoryEntry>& entries
   return OkStatus();
 }
 
-// A compaction got as far as its *.swap files: what they replace goes, they take its place.
+// Completes a compaction that has already created its *.swap files. It removes the segments that they
+// replace, and renames them to their final names.
 Status LogLoader::FinishSwaps(std::vector<env::DirectoryEntry>& entries) {
   Offset first(INT64_MAX);
   Offset end(INT64_MIN);
@@ -256,7 +260,7 @@ Status LogLoader::RestoreMissingSegments(const std::vector<env::DirectoryEntry>&
   return OkStatus();
 }
 
-// The files may have been restored since the checkpoint was written, so no entry is believed without a check.
+// The files may have been restored since the checkpoint was written, so every entry is checked again.
 Status LogLoader::LoadDamageCheckpoint() {
   findings().has_damage_checkpoint = true;
   for (const Damage& damage : ReadDamageCheckpoint(*options_.file_system, options_.directory)) {
@@ -299,9 +303,10 @@ Status LogLoader::RecoverTail() {
     CloseRecoveredFiles(segment);
     if (result.damaged_offset) findings().suspects.push_back(*result.damaged_offset);
     const Offset next_base = i + 1 < segments.size() ? segments.at(i + 1).base_offset() : result.next_offset;
-    // A tail can be lost without a torn batch: then the next segment doesn't follow. Not below the recovery
-    // point, where all was synced: there it is compaction, or a copy of what was compacted, that left a hole.
-    // Above it compaction leaves some only where it says so; Kafka takes every one for that.
+    // A crash can lose the tail of a segment without leaving a torn batch. The only sign is then a gap before
+    // the next segment. A gap below the recovery point is no loss, because those records were synced. It
+    // comes from compaction, either here or on the leader. A gap above the recovery point is accepted only if
+    // the cleaner checkpoint shows that compaction got that far. Kafka attributes every gap to compaction.
     const bool hole =
         next_base > std::max(result.next_offset, options_.recovery_point) && !options_.was_cleaned;
     const bool lost_tail = next_base < result.next_offset || hole;

@@ -1,6 +1,8 @@
-// Brings a Log up from its directory: finishes interrupted compactions, finds the segments, recovers the tail
-// after a crash, rebuilds producer state and leader epochs. Kafka's LogLoader, with one difference: where
-// Kafka scans every segment past the recovery point from its begin, this scans from the recovery point.
+// Loads a Log from its directory. It completes interrupted compactions, opens the segments, recovers the tail
+// after a crash, and rebuilds the producer state and the leader epochs.
+//
+// It corresponds to Kafka's LogLoader. Kafka scans each segment that has records above the recovery point
+// from its beginning, whereas this loader starts scanning at the recovery point.
 #pragma once
 
 #include <vector>
@@ -10,12 +12,15 @@
 
 namespace dohle::storage {
 
+// This class is an implementation detail of Log. Its methods block.
 class LogLoader {
  public:
+  // `log` must outlive the loader.
   LogLoader(Log& log, const LogOpenOptions& options) : log_(log), options_(options) {}
 
+  // Implements Log::Open().
   Status Load();
-  // Producer state as of `end_offset`: the latest snapshot and the batches after it.
+  // Rebuilds the producer state at `end_offset` from the latest snapshot and the batches after it.
   Status LoadProducers(Offset end_offset, int64_t now_ms);
 
  private:
@@ -37,7 +42,7 @@ class LogLoader {
 
   Log& log_;
   LogOpenOptions options_;
-  bool cut_ = false;  // recovery took records away
+  bool cut_ = false;  // True if recovery has removed records.
   bool epochs_loaded_ = false;
 };
 

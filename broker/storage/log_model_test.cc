@@ -1,4 +1,4 @@
-// A log against a simple model of it, under random operations, crashes of the process and power cuts.
+// Compares a log with a simple model under random operations, process crashes and power failures.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -174,7 +174,7 @@ class Simulation {
     if (crash == Crash::kPower) {
       ASSERT_GE(end, durable_) << "lost what was synced";
       ASSERT_LE(end, end_);
-      // The log may have been dropped as a whole below its start.
+      // If the recovered log ended below its start offset, it was emptied and now ends at that offset.
       ASSERT_TRUE(end == end_ || batches_.contains(end) || end == start_) << end;
       DropFrom(end);
     }
@@ -233,7 +233,7 @@ class Simulation {
   LogConfig config_;
   std::unique_ptr<env::SimFileSystem> file_system_;
   std::unique_ptr<Log> log_;
-  std::map<int64_t, ModelBatch> batches_;  // by base offset
+  std::map<int64_t, ModelBatch> batches_;  // The key is the base offset.
   std::map<int64_t, int32_t> sequences_;
   int64_t start_ = 0;
   int64_t end_ = 0;
@@ -251,8 +251,9 @@ TEST(LogModelTest, BehavesAsTheModel) {
   }
 }
 
-// A producer snapshot past the end, removed by a recovery, was back after the next power cut.
-TEST(LogModelTest, BehavesAsTheModelWhereItDidNot) {
+// With this seed, recovery removed a producer snapshot beyond the log end, and the next power failure
+// restored it.
+TEST(LogModelTest, BehavesAsTheModelWithRegressionSeeds) {
   for (const uint64_t seed : {uint64_t{2075476037}}) Simulation(seed).Run(400);
 }
 

@@ -12,11 +12,12 @@
 namespace dohle::storage {
 namespace {
 
-// The beginning of a batch is thrown away by whoever gets it, and sent again. Looking for it in the index
-// costs about what sending a few KiB does.
+// A client discards an incomplete batch at the end of a response and fetches it again. Reads of at least this
+// size are therefore shortened to a batch boundary. The index lookup costs about as much as sending a few
+// KiB.
 constexpr uint64_t kWorthTrimming = 128 * 1024;
 
-// Reads the batch at which `scanner` stands. Returns kDataLoss if its CRC is wrong.
+// Reads the current batch of `scanner`. Returns kDataLoss if its CRC is wrong.
 StatusOr<std::string> ReadBatch(const env::File& file, const BatchScanner& scanner) {
   std::string batch(static_cast<size_t>(scanner.header().size()), '\0');
   DOHLE_RETURN_IF_ERROR(file.ReadAt(scanner.position(), batch.data(), batch.size()).status());
@@ -65,7 +66,7 @@ StatusOr<ReadResult> Log::Read(const ReadOptions& options) {
   const Offset upper_bound = std::min(options.upper_bound, log_end_offset_);
   size_t i = segments_->IndexOf(options.offset);
   if (options.offset < upper_bound) {
-    // A compacted segment may have lost its last batches: the next one goes on.
+    // Compaction may have removed the last batches of a segment. The read then continues in the next one.
     for (; i < segments_->size() && segments_->at(i).base_offset() < upper_bound; ++i) {
       DOHLE_ASSIGN_OR_RETURN(std::optional<ReadResult> result, ReadSegment(i, options, upper_bound));
       if (result.has_value()) return *std::move(result);
@@ -82,7 +83,8 @@ StatusOr<ReadResult> Log::Read(const ReadOptions& options) {
   return nothing;
 }
 
-// Where in the segment the batch with `upper_bound` begins; the segment's end if that comes later.
+// Returns the position in the segment of the batch that contains `upper_bound`, or the size of the segment if
+// the bound is beyond it.
 StatusOr<uint64_t> Log::UpperPosition(size_t index, Offset upper_bound, bool may_block) {
   Segment& segment = segments_->at(index);
   const bool last = index + 1 == segments_->size();
@@ -146,7 +148,7 @@ Status Log::CollectAborted(size_t index, Offset from, Offset upper_bound,
     for (const AbortedTransactionEntry& entry : entries) {
       if (entry.last_offset >= from && entry.first_offset < upper_bound)
         into.push_back({entry.producer_id, entry.first_offset});
-      // Whatever is aborted later began at or after that offset.
+      // All transactions that were aborted later started at or after this last stable offset.
       if (entry.last_stable_offset >= upper_bound) return OkStatus();
     }
   }

@@ -20,8 +20,8 @@ struct LogRegistry::LoadJob {
   LoadedLog loaded;
   Status status;
   std::optional<Offset> cleaned_to;
-  bool was_copied = false;  // a move had begun to put it in the place of another (FutureLog)
-  bool closed = false;      // what it has was synced
+  bool was_copied = false;  // True if this is a future log that was promoted during this start.
+  bool closed = false;      // True if a clean shutdown has closed and synced this log.
 };
 
 namespace {
@@ -37,7 +37,8 @@ void FlushRecovered(const LogDirectory& directory, std::vector<Job>& jobs, int64
   }
   const std::vector<Status> flushed = FlushRecoveredTails(logs, directory.whole_file_system().get(), now_ms);
   for (size_t i = 0; i < flushed.size(); ++i) {
-    // Refused for want of room: what isn't flushed isn't shown (SafeEndOffset).
+    // A flush that fails on a full disk does not fail the load, because SafeEndOffset() hides the unflushed
+    // records from consumers.
     if (env::IsDeviceFailure(flushed[i])) recovered[i]->status = flushed[i];
   }
 }
@@ -140,7 +141,8 @@ void LogRegistry::SettleFutures(std::vector<LoadJob>& jobs, LoadReport& report) 
     const LoadFailure unsettled{stored.partition, stored.path, OkStatus(), directory};
     Status settled;
     if (current.contains(stored.partition)) {
-      // Before another one is begun: of two nobody could tell which is whole.
+      // The partial copy is removed before the move restarts, because with two copies it would be impossible
+      // to know which one is complete.
       StatusOr<std::string> removed = RemoveUnloaded(unsettled);
       settled = removed.status();
       if (removed.ok()) {
@@ -151,7 +153,8 @@ void LogRegistry::SettleFutures(std::vector<LoadJob>& jobs, LoadReport& report) 
       settled = MakeStatus(StatusCode::kFailedPrecondition,
                            "it may be a part of a log that lies in a directory that is offline");
     } else {
-      // The old name is gone, and goes only once the copy is whole (FutureLog::Replace).
+      // No current log exists. FutureLog::Replace() renames the current log only after the copy is complete,
+      // so the copy can be used.
       settled = BecomeCurrent(job);
     }
     if (settled.ok()) continue;
@@ -177,8 +180,8 @@ void LogRegistry::RunJob(LoadJob& job, const ConfigOf& config_of, int64_t now_ms
   options.directory = job.stored.path;
   options.partition = job.stored.partition;
   options.config = config_of(job.stored.partition.topic);
-  // A clean stop lists what it has closed (as Kafka's does): not a copy, nor a log that couldn't be loaded
-  // then.
+  // As in Kafka, the recovery point checkpoint of a clean shutdown lists exactly the logs that were closed.
+  // It lists neither a future log nor a log that the previous process failed to load.
   job.closed = job.directory->clean_shutdown() && !job.was_copied &&
                job.directory->recovery_points().contains(job.stored.partition);
   options.clean_shutdown = job.closed;
@@ -189,7 +192,8 @@ void LogRegistry::RunJob(LoadJob& job, const ConfigOf& config_of, int64_t now_ms
   };
   options.recovery_point = offset_in(job.directory->recovery_points());
   options.log_start_offset = offset_in(job.directory->log_start_offsets());
-  // This broker cleans what is flushed, and checkpointed as such (ReplicaSet::Clean); Kafka anything.
+  // Dohle compacts only below the checkpointed recovery point (see ReplicaSet::Clean()), but Apache Kafka may
+  // have compacted beyond it.
   options.was_cleaned = job.cleaned_to.value_or(Offset(0)) > options.recovery_point;
   auto opened = Log::Open(options);
   job.status = opened.status();
@@ -202,7 +206,6 @@ env::Task<LoadReport> LogRegistry::Load(env::BlockingPool& pool, ConfigOf config
                                         int64_t now_ms, int parallel) {
   LoadReport report;
   std::vector<LoadJob> jobs = PlanLoad(report);
-  // Each worker takes the next job until none is left.
   auto next = std::make_shared<std::atomic<size_t>>(0);
   std::vector<std::shared_ptr<env::OneShot<bool>>> workers;
   for (int i = 0; i < parallel; ++i) {
@@ -233,7 +236,7 @@ env::Task<LoadReport> LogRegistry::Load(env::BlockingPool& pool, ConfigOf config
       job.directory->KeepCheckpointsOf(job.stored.partition);
       report.failures.push_back({job.stored.partition, job.stored.path, job.status,
                                  job.directory->properties().directory_id, job.topic_id});
-      // Corrupt files are their partition's trouble only.
+      // Corrupt files affect only their own partition, whereas a device failure affects the whole directory.
       if (env::IsDeviceFailure(job.status)) MarkOffline(job.directory->properties().directory_id);
     }
   }
@@ -262,15 +265,17 @@ void LogRegistry::DetectLostRecords(const std::vector<LoadJob>& jobs) {
 
 void LogRegistry::TakeIn(LoadedLog loaded, const Belongs& belongs, LoadReport& report) {
   const auto placed = placement_.find(loaded.partition);
-  // What lies in a directory that failed meanwhile is in nobody's way (MarkOffline).
+  // A log whose directory has failed during the load is not registered, so it cannot conflict with another
+  // log (see MarkOffline()).
   const bool lost = FindDirectory(loaded.directory_id)->offline();
   if (lost || placed == placement_.end()) {
     if (!lost) Place(loaded.partition, loaded.directory_id);
     report.logs.push_back(std::move(loaded));
     return;
   }
-  // Either a failing disk has renamed the new log after all, when the old one had gone on
-  // (FutureLog::Replace); or a disk is back with the log of a topic that was deleted and made anew meanwhile.
+  // Two directories contain this partition, which has two possible causes. A failing disk may have carried
+  // out a rename that FutureLog::Replace() saw fail, so that the old log stayed in use. Or a disk has
+  // returned with the log of a topic that was deleted and recreated while the disk was offline.
   LoadedLog& other = *std::find_if(report.logs.begin(), report.logs.end(), [&](const LoadedLog& known) {
     return known.partition == loaded.partition && known.directory_id == placed->second;
   });
@@ -355,7 +360,7 @@ StatusOr<std::string> LogRegistry::RemoveFuture(Log& future) {
 
 void LogRegistry::NoteMoved(const TopicPartition& partition, const DirectoryId& to) {
   const auto placed = placement_.find(partition);
-  if (placed == placement_.end()) return;  // deleted meanwhile
+  if (placed == placement_.end()) return;  // The partition was deleted during the move.
   --counts_[placed->second];
   if (FindDirectory(to)->offline()) {
     placement_.erase(placed);
@@ -432,7 +437,7 @@ OffsetCheckpoint LogRegistry::ReadHighWatermarks() const {
     const DirectoryId& id = directory->properties().directory_id;
     const StatusOr<OffsetCheckpoint> own = directory->ReadHighWatermarks();
     if (!own.ok()) continue;
-    // A disk that is back may speak of an earlier topic of that name.
+    // A disk that was offline may still have an entry for an earlier topic with the same name.
     for (const auto& [partition, offset] : *own) {
       if (DirectoryOf(partition).value_or(id) == id) all.emplace(partition, offset);
     }
@@ -470,7 +475,7 @@ bool LogRegistry::MarkOffline(const DirectoryId& id) {
   if (directory == nullptr || directory->offline()) return false;
   directory->MarkOffline();
   offline_paths_.push_back(directory->path());
-  // Its topics can be deleted and made anew, elsewhere.
+  // The logs are unregistered, so that their topics can be deleted and recreated in another directory.
   absl::erase_if(placement_, [&id](const auto& placed) { return placed.second == id; });
   counts_.erase(id);
   return true;

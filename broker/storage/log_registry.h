@@ -1,8 +1,9 @@
-// All log directories of a broker: opens what is there, makes and removes the logs of partitions.
+// Manages all log directories of a broker. It loads the existing logs, and creates and removes the logs of
+// partitions.
 //
-// No lock: one owner, at start the composition root, then the lane of the replica layer. A Log, once handed
-// out, belongs to its partition's lane; the registry remembers only where it lies. Everything here may block:
-// I/O threads.
+// A LogRegistry is not thread-safe. The broker's startup code uses it first, and afterwards it belongs to a
+// lane of the replica layer. Each Log that it returns belongs to the lane of its partition, and the registry
+// remembers only its directory. Methods that access the disk block, so they should run on I/O threads.
 #pragma once
 
 #include <functional>
@@ -24,24 +25,27 @@ namespace dohle::storage {
 
 struct LoadedLog {
   TopicPartition partition;
-  TopicId topic_id;  // zero: the directory has no partition.metadata
+  TopicId topic_id;  // It is zero if the directory has no valid partition.metadata.
   DirectoryId directory_id;
   std::unique_ptr<Log> log;
-  std::optional<Offset> cleaned_to;  // of the cleaner's checkpoint
+  std::optional<Offset> cleaned_to;  // The entry in the cleaner checkpoint, if there is one.
 };
 
+// Describes a log that could not be loaded. `partition` is empty if a whole log directory could not be
+// listed.
 struct LoadFailure {
   TopicPartition partition;
   std::string path;
   Status status;
   DirectoryId directory_id;
-  TopicId topic_id = {};  // zero: unknown
+  TopicId topic_id = {};  // It is zero if it is unknown.
 
-  // Not for want of the disk.
+  // Returns true if the log's files are corrupt although the disk works.
   bool corrupt() const { return absl::IsDataLoss(status) && !env::IsDeviceFailure(status); }
 };
 
-// From the directory where the partition's log lies to this one (FutureLog). What was copied is thrown away.
+// A move to the log directory `to` that the previous process did not complete (see FutureLog). The partial
+// copy is discarded.
 struct InterruptedMove {
   TopicPartition partition;
   DirectoryId to;
@@ -50,84 +54,105 @@ struct InterruptedMove {
 struct LoadReport {
   std::vector<LoadedLog> logs;
   std::vector<InterruptedMove> moves;
-  std::vector<LoadFailure> failures;  // of single partitions; an I/O error also took the directory offline
-  std::vector<std::string> to_be_removed;  // -delete directories that the last run left
+  // The logs that could not be loaded. A device failure has also taken the log's directory offline.
+  std::vector<LoadFailure> failures;
+  std::vector<std::string> to_be_removed;  // The "-delete" directories that the caller should remove.
 };
 
 class LogRegistry {
  public:
   using ConfigOf = std::function<std::shared_ptr<const LogConfig>(const std::string& topic)>;
-  // Whether the log with that topic id (zero: unknown) is one that this broker is to have.
+  // Returns true if the log with the topic id `stored` is assigned to this broker. `stored` is zero if
+  // unknown.
   using Belongs = std::function<bool(const TopicPartition&, const TopicId& stored)>;
 
-  // Locks and reads the directories. One with an I/O error, or that may not be written to, is left out and
-  // listed in offline_paths(); any other failure, or that none is left, fails. They must agree in cluster and
-  // node.
+  // Locks and opens the log directories in `paths`. A directory that has an I/O error or is write-protected
+  // is skipped and listed in offline_paths(). The call fails after any other error, if no directory is
+  // usable, or if the directories have different cluster ids or node ids. `file_system` and `random` must
+  // outlive the registry.
   static StatusOr<std::unique_ptr<LogRegistry>> Open(env::FileSystem& file_system, env::Random& random,
                                                      const std::vector<std::string>& paths);
 
-  // Opens every log, `parallel` at a time, and recovers those that need it. `config_of` is called on I/O
-  // threads. Of two logs of one partition, in two directories, the one that `belongs` is taken, or else the
-  // longer; the other is set aside as stray.
+  // Opens all logs on `parallel` threads of `pool`, and recovers those that need it. `config_of` is called on
+  // those threads. If two directories contain a log for the same partition, the one for which `belongs`
+  // returns true is preferred, then the one with the newer leader epoch, and then the longer one. The other
+  // log is renamed to "-stray".
   env::Task<LoadReport> Load(env::BlockingPool& pool, ConfigOf config_of, Belongs belongs, int64_t now_ms,
                              int parallel);
 
-  // In the directory with the fewest partitions, one of the `avoided` (paths) only if all are; or in the one
-  // named. Doesn't block: nothing is written yet (Log::Begin). kAlreadyExists, kNotFound (no such directory,
-  // or none is online).
+  // Creates a new log in `directory`, or by default in the directory with the fewest partitions. The default
+  // is one of the paths in `avoided` only if no other directory is online. The call does not block, because
+  // the files are created later (see Log::Begin()). Returns kAlreadyExists if the partition has a log, and
+  // kNotFound if no suitable directory is online.
   StatusOr<LoadedLog> Begin(const TopicPartition& partition, const TopicId& topic_id,
                             std::shared_ptr<const LogConfig> config, int64_t now_ms,
                             std::optional<DirectoryId> directory = std::nullopt,
                             const std::vector<std::string>& avoided = {});
-  // The log that is to take the place of the partition's own (FutureLog), in another directory. Doesn't
-  // block.
+  // Creates an empty future log in `directory`, which is the destination of a move (see FutureLog). Returns
+  // kDataLoss if that directory is unknown or offline. The call does not block.
   StatusOr<std::unique_ptr<Log>> BeginFuture(const TopicPartition& partition, const TopicId& topic_id,
                                              std::shared_ptr<const LogConfig> config, int64_t now_ms,
                                              const DirectoryId& directory);
-  // It won't: renames its directory to -delete, for good. To be removed with RemovePath.
+  // Abandons a move by durably renaming the future log's directory to "-delete". Returns the new path, which
+  // the caller should pass to RemovePath().
   StatusOr<std::string> RemoveFuture(Log& future);
-  // It has: the partition lies there now.
+  // Records that a move has completed, so that the partition's log is now in the directory `to`.
   void NoteMoved(const TopicPartition& partition, const DirectoryId& to);
-  // The directory to which it has moved is lost: the log that was replaced gets its name back, for the next
-  // start.
+  // Gives the old log of a completed move its regular name again, so that the next start loads it. The caller
+  // does this if the destination directory failed during the move.
   Status Restore(Log& replaced);
-  // Renames the directory of a log to -delete (or -stray); the log may still serve reads that are under way.
-  // The path is to be removed after file.delete.delay.ms with RemovePath.
+  // Renames the directory of `log` to "-delete" or "-stray", and unregisters the log. Reads that are in
+  // progress can finish. Returns the new path. The caller should pass a "-delete" path to RemovePath() after
+  // file.delete.delay.ms.
   StatusOr<std::string> Remove(Log& log, PartitionDirectoryKind kind = PartitionDirectoryKind::kDelete);
-  // The same of the directory of a log that couldn't be loaded. Before checkpoints are written
-  // ForgetUnloaded: what they say of it isn't to be believed of another in its place.
+  // Does the same as Remove() for a log that could not be loaded. The caller must also call ForgetUnloaded()
+  // before the checkpoints are written, so that the old entries are not applied to a new log of the same
+  // name.
   StatusOr<std::string> RemoveUnloaded(const LoadFailure& failure,
                                        PartitionDirectoryKind kind = PartitionDirectoryKind::kDelete);
+  // Drops the checkpoint entries that were preserved for a log that could not be loaded.
   void ForgetUnloaded(const TopicPartition& partition);
   Status RemovePath(const std::string& path) { return file_system_.RemoveRecursively(path); }
 
-  // Of all directories, or of `only` one. Every partition that exists there has an entry: what isn't listed
-  // is forgotten. `turn`: the caller's count, taken before it began to collect them. Where those of a later
-  // turn are written nothing is done: they have a truncation or a deletion that these may not know of. The
-  // directories whose checkpoints aren't written, each with the reason.
+  // Maps the id of each directory in which an operation failed to the error.
   using DirectoryFailures = std::map<DirectoryId, Status>;
+  // Writes the checkpoints of all online directories, or only those of the directory `only`. `partitions`
+  // must contain every partition in those directories, because all other entries are dropped. Returns the
+  // directories whose checkpoints could not be written.
+  //
+  // `turn` is a sequence number that the caller takes before it starts to collect `partitions`. A directory
+  // is skipped if it has already been written with a higher number, because those checkpoints may reflect a
+  // truncation or deletion that `partitions` does not.
   DirectoryFailures WriteCheckpoints(const std::vector<PartitionCheckpoint>& partitions, uint64_t turn,
                                      std::optional<DirectoryId> only = std::nullopt);
-  // After the logs are closed, but for those in the `unclosed` directories: checkpoints, then the mark, in
-  // each directory where that can be done. The first failure.
+  // Writes the checkpoints and then the clean shutdown file in every online directory. The caller must have
+  // closed the logs first. `unclosed` lists the directories in which that failed, and those are skipped. A
+  // failure does not affect the other directories. Returns the first error. See
+  // LogDirectory::MarkCleanShutdown() for the other arguments.
   Status ShutDown(const std::vector<PartitionCheckpoint>& partitions, BrokerEpoch broker_epoch,
                   const Uuid& unheard_incarnation = Uuid(), const DirectoryFailures& unclosed = {});
-  // kNoOffset if there is none.
+  // Returns the checkpointed high watermarks of all directories. A directory whose checkpoint cannot be read
+  // contributes no entries.
   OffsetCheckpoint ReadHighWatermarks() const;
 
   const std::vector<std::unique_ptr<LogDirectory>>& directories() const { return directories_; }
   const std::vector<std::string>& offline_paths() const { return offline_paths_; }
+  // Returns the directory with this id, even if it is offline, or null if there is none.
   LogDirectory* FindDirectory(const DirectoryId& id);
-  // By its path, as in log.dirs. kNotFound: it isn't there; kDataLoss: it is offline.
+  // Returns the id of the log directory with this path in log.dirs. Returns kNotFound if there is no such
+  // directory, and kDataLoss if it is offline.
   StatusOr<DirectoryId> FindOnline(std::string_view path) const;
   std::optional<DirectoryId> DirectoryOf(const TopicPartition& partition) const;
-  // After a failure of the device (env::IsDeviceFailure): true the first time.
+  // Marks a directory as offline after a device failure (see env::IsDeviceFailure()), and unregisters its
+  // logs. Returns false if it was already offline or is unknown.
   bool MarkOffline(const DirectoryId& id);
-  // -1: unknown, or the directories disagree (one was replaced). It is also -1 if Load() found that flushed
+  // Returns the broker epoch of the last clean shutdown. It is -1 if the epoch is unknown, or if the
+  // directories disagree, for example because one was replaced. It is also -1 if Load() found that flushed
   // records have disappeared. The controller then treats the shutdown as unclean and prefers other replicas
   // as leaders (KIP-966), so that those do not truncate their logs to match this broker.
   BrokerEpoch previous_broker_epoch() const;
-  Uuid unheard_incarnation() const;  // zero, too, where the directories don't agree
+  // Returns the value of LogDirectory::unheard_incarnation(), or zero if the directories disagree.
+  Uuid unheard_incarnation() const;
 
  private:
   struct LoadJob;
@@ -137,7 +162,7 @@ class LogRegistry {
   LogDirectory* EmptiestDirectory(const std::vector<std::string>& avoided);
   void Place(const TopicPartition& partition, const DirectoryId& directory);
   std::vector<LoadJob> PlanLoad(LoadReport& report);
-  // Ends what the last run left of moves between directories.
+  // Completes or discards the moves between directories that the previous process left unfinished.
   void SettleFutures(std::vector<LoadJob>& jobs, LoadReport& report);
   Status BecomeCurrent(LoadJob& job);
   void DetectLostRecords(const std::vector<LoadJob>& jobs);
@@ -149,7 +174,7 @@ class LogRegistry {
   std::vector<std::unique_ptr<LogDirectory>> directories_;
   std::vector<std::string> offline_paths_;
   absl::flat_hash_map<TopicPartition, DirectoryId> placement_;
-  absl::flat_hash_map<DirectoryId, size_t> counts_;  // of placement_
+  absl::flat_hash_map<DirectoryId, size_t> counts_;  // The number of partitions in each directory.
   absl::flat_hash_map<DirectoryId, uint64_t> checkpoint_turns_;
 };
 

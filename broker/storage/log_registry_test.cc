@@ -73,7 +73,8 @@ class LogRegistryTest : public ::testing::Test {
   std::unique_ptr<LogRegistry> registry_;
 };
 
-// Cordoned ones (KIP-1066): a replica that is placed on the broker all the same has to lie somewhere.
+// Cordoned directories (KIP-1066) are avoided, but a replica that is assigned to the broker anyway needs a
+// directory.
 TEST_F(LogRegistryTest, AvoidedDirectoriesAreTheLastChoice) {
   Format(2);
   ASSERT_TRUE(TryOpen().ok());
@@ -119,8 +120,8 @@ TEST_F(LogRegistryTest, SpreadsPartitionsAndFindsThemAgain) {
   EXPECT_FALSE(registry_->directories()[0]->clean_shutdown()) << "the mark holds for one start";
 }
 
-// A disk fails, the topic is deleted and made anew on another one, and the disk comes back.
-TEST_F(LogRegistryTest, TheLogOfAnEarlierTopicDisplacesNothing) {
+// A disk fails, the topic is deleted and recreated on another disk, and the first disk returns.
+TEST_F(LogRegistryTest, LogOfDeletedTopicDoesNotReplaceCurrentLog) {
   Format(2);
   const std::vector<std::string> both = paths_;
   for (const bool earlier : {true, false}) {
@@ -141,7 +142,7 @@ TEST_F(LogRegistryTest, TheLogOfAnEarlierTopicDisplacesNothing) {
   EXPECT_FALSE(directory_.file_system().Exists(both[0] + "/t-0")) << "set aside";
 }
 
-TEST_F(LogRegistryTest, AnIncarnationWhoseRegistrationWasNotHeardOfGoesOn) {
+TEST_F(LogRegistryTest, PreservesIncarnationIdOfUnacknowledgedRegistration) {
   Format(2);
   ASSERT_TRUE(TryOpen().ok());
   EXPECT_TRUE(registry_->unheard_incarnation().is_zero());
@@ -155,10 +156,10 @@ TEST_F(LogRegistryTest, AnIncarnationWhoseRegistrationWasNotHeardOfGoesOn) {
   EXPECT_TRUE(registry_->unheard_incarnation().is_zero());
 }
 
-TEST_F(LogRegistryTest, ADirectoryThatTakesNothingFailsAlone) {
+TEST_F(LogRegistryTest, UnwritableDirectoryDoesNotAffectOthers) {
   Format(3);
   ASSERT_TRUE(TryOpen().ok());
-  // In the way of the file that is written first.
+  // This directory blocks the checkpoint file that is written first.
   ASSERT_TRUE(
       directory_.file_system().CreateDirectories(Path(0) + "/recovery-point-offset-checkpoint.tmp").ok());
   std::vector<PartitionCheckpoint> checkpoints;
@@ -180,13 +181,13 @@ TEST_F(LogRegistryTest, ADirectoryThatTakesNothingFailsAlone) {
   EXPECT_EQ(registry_->previous_broker_epoch(), BrokerEpoch(-1));
 }
 
-TEST_F(LogRegistryTest, AtRestADirectoryIsWrittenToOnceACheckpoint) {
+TEST_F(LogRegistryTest, RewritesOnlyHighWatermarkCheckpointWhenIdle) {
   Format(1);
   ASSERT_TRUE(TryOpen().ok());
   PartitionCheckpoint checkpoint{{"t", PartitionIndex(0)}, Uuid(1000, 0), Offset(5), Offset(1), Offset(5)};
   EXPECT_TRUE(registry_->WriteCheckpoints({checkpoint}, 1).empty());
   const auto untouched = [&](const std::string& file) {
-    // In the way of whoever writes that file.
+    // This directory makes every write of the checkpoint fail.
     EXPECT_TRUE(directory_.file_system().CreateDirectories(Path(0) + "/" + file + ".tmp").ok());
     const bool not_in_the_way = registry_->WriteCheckpoints({checkpoint}, 2).empty();
     EXPECT_TRUE(directory_.file_system().RemoveRecursively(Path(0) + "/" + file + ".tmp").ok());
@@ -202,7 +203,7 @@ TEST_F(LogRegistryTest, AtRestADirectoryIsWrittenToOnceACheckpoint) {
   EXPECT_EQ(registry_->directories()[0]->recovery_points().at(checkpoint.partition), Offset(6));
 }
 
-// Who collects while a log is truncated or deleted, and writes after that was written.
+// One caller collects the checkpoints before a truncation or deletion, but writes them after a later caller.
 TEST_F(LogRegistryTest, AnOlderCheckpointDoesNotUndoALaterOne) {
   Format(1);
   ASSERT_TRUE(TryOpen().ok());
@@ -215,7 +216,7 @@ TEST_F(LogRegistryTest, AnOlderCheckpointDoesNotUndoALaterOne) {
   EXPECT_EQ(registry_->directories()[0]->recovery_points().at(name), Offset(5));
 }
 
-TEST_F(LogRegistryTest, WhatFlushMessagesPromisesIsFlushedAfterACrash) {
+TEST_F(LogRegistryTest, FlushesRecoveredTailWhenFlushMessagesRequiresIt) {
   Format(1);
   ASSERT_TRUE(TryOpen().ok());
   EXPECT_TRUE(Load().logs.empty());
@@ -229,8 +230,9 @@ TEST_F(LogRegistryTest, WhatFlushMessagesPromisesIsFlushedAfterACrash) {
   }
 }
 
-// A full disk may have been in the way. Bytes that a power cut took would count as records.
-TEST_F(LogRegistryTest, ACleanStopVouchesOnlyForLogsThatItClosed) {
+// A log can fail to load for a temporary reason such as a full disk. If the next start skipped its recovery,
+// bytes that a power failure has destroyed would count as records.
+TEST_F(LogRegistryTest, CleanShutdownSkipsRecoveryOnlyForClosedLogs) {
   Format(1);
   ASSERT_TRUE(TryOpen().ok());
   EXPECT_TRUE(Load().logs.empty());
@@ -252,8 +254,9 @@ TEST_F(LogRegistryTest, ACleanStopVouchesOnlyForLogsThatItClosed) {
   EXPECT_EQ(report.logs.front().log->log_end_offset(), Offset(0));
 }
 
-// A compacted log's holes would be taken for lost tails, and all behind them removed.
-TEST_F(LogRegistryTest, WhatIsKnownOfALogThatCouldNotBeLoadedStays) {
+// Without its cleaner checkpoint, the gaps of a compacted log would look like lost tails, and recovery would
+// remove all later segments.
+TEST_F(LogRegistryTest, PreservesCheckpointsOfLogThatFailedToLoad) {
   Format(1);
   ASSERT_TRUE(TryOpen().ok());
   EXPECT_TRUE(Load().logs.empty());
@@ -325,7 +328,7 @@ TEST_F(LogRegistryTest, ABadPartitionDoesNotStopTheOthers) {
   EXPECT_EQ(report.logs.size(), 1u) << "a directory in place of a segment is no segment";
 }
 
-TEST(FlushScheduleTest, KeepsTailsSmallInSumSizeAndTime) {
+TEST(FlushScheduleTest, LimitsUnflushedBytesPerLogInTotalAndByAge) {
   const FlushLimits limits{.log_bytes = 100, .total_bytes = 150, .age_ms = 1000};
   EXPECT_TRUE(PlanBackgroundFlush(std::vector<UnflushedLog>{{1, 50, 10}, {2, 0, 5000}}, limits).empty());
   EXPECT_EQ(PlanBackgroundFlush(std::vector<UnflushedLog>{{1, 50, 10}, {2, 100, 10}}, limits),

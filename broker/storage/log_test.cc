@@ -47,7 +47,7 @@ TEST_F(LogTest, StampsLogAppendTime) {
   EXPECT_TRUE(BatchCrcMatches(stored));
 }
 
-TEST_F(LogTest, ReadGivesWholeBatchesFromTheOneThatHoldsTheOffset) {
+TEST_F(LogTest, ReadStartsAtBatchThatContainsOffset) {
   Open();
   const size_t size = SimpleBatch(10).size();
   for (int i = 0; i < 100; ++i) Append(SimpleBatch(10));
@@ -62,7 +62,7 @@ TEST_F(LogTest, ReadGivesWholeBatchesFromTheOneThatHoldsTheOffset) {
   EXPECT_EQ(TryRead(-1).status().code(), StatusCode::kOutOfRange);
 }
 
-TEST_F(LogTest, MuchIsReadWithoutTheBeginningOfTheNextBatch) {
+TEST_F(LogTest, LargeReadEndsOnBatchBoundary) {
   Open();
   const std::string batch = SimpleBatch(10'000);
   for (int i = 0; i < 10; ++i) Append(batch);
@@ -105,7 +105,7 @@ TEST_F(LogTest, RollsByTime) {
   EXPECT_EQ(log_->segment_count(), 2u);
 }
 
-TEST_F(LogTest, RefusesMoreThanASegment) {
+TEST_F(LogTest, RejectsRecordsLargerThanSegment) {
   config_.segment_bytes = 1000;
   Open();
   EXPECT_EQ(Append(SimpleBatch(1, 1, 2000)).rejection, AppendRejection::kRecordListTooLarge);
@@ -166,8 +166,8 @@ TEST_F(LogTest, ProducerStateSurvivesRestartAndCrash) {
   EXPECT_EQ(Append(ProducerBatchOf(9, 0, 22, 1)).rejection, AppendRejection::kOutOfOrderSequenceNumber);
 }
 
-// A snapshot of producers holds the last batch of each; what a client sends again may be older.
-TEST_F(LogTest, RepetitionsAreKnownAfterARestartThoughNotWhereTheyAre) {
+// A producer snapshot contains only the last batch of each producer, but a client may retry an older one.
+TEST_F(LogTest, DetectsDuplicatesAfterRestartWithoutTheirOffsets) {
   Open();
   for (int i = 0; i < 4; ++i) Append(ProducerBatchOf(9, 0, i * 2, 2));
   Restart();
@@ -178,7 +178,7 @@ TEST_F(LogTest, RepetitionsAreKnownAfterARestartThoughNotWhereTheyAre) {
   EXPECT_EQ(again.last_offset, Offset(5));
   EXPECT_EQ(Append(ProducerBatchOf(9, 0, 6, 2)).first_offset, Offset(6));
   EXPECT_EQ(Append(ProducerBatchOf(9, 0, 10, 2)).rejection, AppendRejection::kOutOfOrderSequenceNumber);
-  // Once as many are known as a producer may have under way, what is older is an error again.
+  // Once the log knows as many batches as a producer may have in flight, an older batch is an error again.
   for (int i = 4; i < 9; ++i) Append(ProducerBatchOf(9, 0, i * 2, 2));
   EXPECT_EQ(Append(ProducerBatchOf(9, 0, 4, 2)).rejection, AppendRejection::kOutOfOrderSequenceNumber);
 }
@@ -225,16 +225,17 @@ TEST_F(LogTest, TornTailIsCutOff) {
   EXPECT_EQ(Append(SimpleBatch(1)).first_offset, Offset(11));
 }
 
-TEST_F(LogTest, ATornIndexOfTheSegmentBeforeIsntBelieved) {
+TEST_F(LogTest, IgnoresTornIndexOfPreviousSegment) {
   now_ms_ = 1'700'000'000'000;
   Open();
   Append(SimpleBatch(10, now_ms_));
-  Flush();  // while it is active: its indexes aren't synced
+  Flush();  // The segment is still active, so its indexes are not synced.
   ASSERT_TRUE(log_->MaybeRoll(now_ms_, /*force=*/true).ok());
   ASSERT_EQ(File("00000000000000000000.timeindex").size(), 12u);
   auto times =
       directory_.file_system().Open(LogPath() + "/00000000000000000000.timeindex", env::OpenMode::kReadWrite);
-  ASSERT_TRUE((*times)->WriteAt(4, std::string(8, '\0')).ok());  // the power was lost: a time 40 days ago
+  // This simulates a power failure that tears the entry, whose timestamp then appears to be 40 days old.
+  ASSERT_TRUE((*times)->WriteAt(4, std::string(8, '\0')).ok());
   Crash();
   EXPECT_EQ(*log_->ApplyRetention(now_ms_, log_->log_end_offset()), 0);
   EXPECT_EQ(HeaderOf(Read(0)).base_offset, Offset(0));
@@ -246,7 +247,7 @@ TEST_F(LogTest, RecoveryReadsFromTheRecoveryPointOnly) {
   for (int i = 0; i < 100; ++i) Append(SimpleBatch(1));
   Flush();
   for (int i = 0; i < 10; ++i) Append(SimpleBatch(1));
-  // Damage below the recovery point isn't recovery's business (a reader meets it), above it is.
+  // Recovery finds only the damage above the recovery point. Readers detect the damage below it.
   const size_t size = SimpleBatch(1).size();
   auto file =
       directory_.file_system().Open(LogPath() + "/00000000000000000000.log", env::OpenMode::kReadWrite);
@@ -270,7 +271,7 @@ TEST_F(LogTest, MissingIndexesAreRebuilt) {
   EXPECT_EQ(HeaderOf(Read(77)).base_offset, Offset(70));
 }
 
-TEST_F(LogTest, WrongIndexIsRebuiltWhenAReaderMeetsIt) {
+TEST_F(LogTest, ReadRebuildsWrongIndex) {
   config_.index_interval_bytes = 500;
   Open();
   for (int i = 0; i < 100; ++i) Append(SimpleBatch(10));
@@ -327,7 +328,7 @@ TEST_F(LogTest, MaxTimestampCoversExactlyTheVisibleRecords) {
   }
 }
 
-TEST_F(LogTest, TruncatesAndGoesOn) {
+TEST_F(LogTest, AcceptsAppendsAfterTruncation) {
   config_.segment_bytes = 4000;
   config_.index_interval_bytes = 500;
   Open();
@@ -338,7 +339,7 @@ TEST_F(LogTest, TruncatesAndGoesOn) {
   ASSERT_TRUE(log_->TruncateTo(Offset(515)).ok());
   EXPECT_EQ(log_->log_end_offset(), Offset(510)) << "the batch that holds the offset goes as a whole";
   EXPECT_EQ(log_->latest_epoch(), LeaderEpoch(5));
-  // Begun as leader, without a record: the next leader doesn't know it.
+  // This epoch starts without any record, so the next leader does not know it.
   ASSERT_TRUE(log_->AssignEpochStart(LeaderEpoch(77), Offset(510)).ok());
   ASSERT_TRUE(log_->TruncateTo(Offset(511)).ok());
   EXPECT_EQ(log_->latest_epoch(), LeaderEpoch(77));
@@ -356,8 +357,8 @@ TEST_F(LogTest, TruncatesAndGoesOn) {
   EXPECT_EQ(log_->log_end_offset(), Offset(5001));
 }
 
-// Who flushes in the background would come again and again for what is flushed.
-TEST_F(LogTest, WhatIsFlushedDoesNotCountAsUnflushed) {
+// Otherwise, the background flush would select the same flushed log again and again.
+TEST_F(LogTest, FlushedBytesDoNotCountAsUnflushed) {
   Open();
   for (int i = 0; i < 3; ++i) Append(SimpleBatch(10));
   Flush();
@@ -383,7 +384,7 @@ TEST_F(LogTest, TruncationIntoTheFirstBatchOfAnEpochForgetsTheEpoch) {
   EXPECT_EQ(Append(SimpleBatch(1)).first_offset, Offset(10));
 }
 
-TEST_F(LogTest, TruncationDoesNotBringBackWhatWasDeleted) {
+TEST_F(LogTest, TruncationDoesNotRestoreDeletedRecords) {
   Open();
   epoch_ = 1;
   Append(SimpleBatch(10));
@@ -397,7 +398,7 @@ TEST_F(LogTest, TruncationDoesNotBringBackWhatWasDeleted) {
   EXPECT_EQ(HeaderOf(Read(12)).base_offset, Offset(12));
 }
 
-TEST_F(LogTest, FollowerTakesWhatTheLeaderStored) {
+TEST_F(LogTest, FollowerAppendsBatchesAsLeaderStoredThem) {
   Open();
   testing::TestBatch batch;
   batch.base_offset = Offset(10);
@@ -405,7 +406,7 @@ TEST_F(LogTest, FollowerTakesWhatTheLeaderStored) {
   batch.records = {{.value = "a"}, {.value = "b"}};
   std::string bytes = testing::Encode(batch);
   const std::string first = bytes;
-  batch.base_offset = Offset(20);  // compaction leaves gaps
+  batch.base_offset = Offset(20);  // Compaction leaves gaps.
   bytes += testing::Encode(batch);
   const size_t whole = bytes.size();
   bytes += first.substr(0, 30);
@@ -423,8 +424,9 @@ TEST_F(LogTest, FollowerTakesWhatTheLeaderStored) {
   EXPECT_EQ(log_->log_end_offset(), Offset(22));
 }
 
-// As of 1.5 million producers. Zeros spare making them: they are told apart from a snapshot once all is read.
-TEST_F(LogTest, ASnapshotOfProducersMayHaveAnySize) {
+// The file has the size of a snapshot with 1.5 million producers. It contains only zeros, which is cheaper to
+// create and is rejected only after the whole file has been read.
+TEST_F(LogTest, LoadsLogWithVeryLargeProducerSnapshot) {
   Open();
   Append(ProducerBatchOf(9, 0, 0, 5));
   ASSERT_TRUE(log_->Close().ok());
@@ -470,7 +472,7 @@ TEST_F(LogTest, RetentionByTimeSizeAndStartOffset) {
   EXPECT_EQ(log_->log_end_offset(), Offset(1000));
 }
 
-TEST_F(LogTest, LostLeaderEpochsAreReadOutOfTheBatches) {
+TEST_F(LogTest, RebuildsLostLeaderEpochsFromBatches) {
   config_.segment_bytes = 1000;
   Open();
   for (epoch_ = 3; epoch_ < 30; epoch_ += 5) Append(SimpleBatch(10));

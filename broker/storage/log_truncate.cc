@@ -1,4 +1,4 @@
-// What takes away from a log: truncation, the log start offset, retention.
+// Implements the methods of Log that remove records: truncation, the log start offset and retention.
 #include <algorithm>
 
 #include "broker/storage/batch_scanner.h"
@@ -14,7 +14,8 @@
 
 namespace dohle::storage {
 
-// Renames the files away, the log first: without it the rest is cleaned up by the next start.
+// Renames the segment's files to *.deleted. The log file comes first, because after a crash the next start
+// removes indexes that have no log file.
 Status Log::RemoveSegment(size_t index) {
   Segment& segment = segments_->at(index);
   segment.CloseFiles();
@@ -34,7 +35,8 @@ Status Log::RemoveSegment(size_t index) {
 
 Status Log::TruncateTo(Offset offset) {
   if (offset >= log_end_offset_) {
-    // An epoch that was begun here as leader, and never got a record: the next leader doesn't know it.
+    // This replica may have started an epoch as leader without appending any record. The next leader does not
+    // know that epoch, so it is removed.
     if (epochs_->TruncateFromEnd(offset)) SaveEpochsSoon();
     return OkStatus();
   }
@@ -43,7 +45,7 @@ Status Log::TruncateTo(Offset offset) {
             offset.value());
   segments_->recent().Clear();
   ++generation_;
-  // From the end on, so that a crash between two leaves no hole.
+  // The segments are removed from the end, so that a crash in between leaves no gap.
   while (segments_->size() > 1 && segments_->active().base_offset() > offset)
     DOHLE_RETURN_IF_ERROR(RemoveSegment(segments_->size() - 1));
   Segment& active = segments_->active();
@@ -53,8 +55,9 @@ Status Log::TruncateTo(Offset offset) {
   DOHLE_RETURN_IF_ERROR(active.SyncIndexes());
   DOHLE_RETURN_IF_ERROR(active.TruncateAbortedTransactions(kept_to));
   log_start_offset_ = std::min(log_start_offset_, offset);
-  // Batches go as a whole. Kafka's log ends at `offset` all the same, and so claims records that it hasn't:
-  // as leader it would go on behind the gap, as follower it could take nothing of a leader without one.
+  // Only whole batches can be removed, so the log may end below `offset`. Kafka sets its log end to `offset`
+  // anyway, and so claims records that it does not have. As a leader it would then append after a gap, and as
+  // a follower it could not append the batches of a leader that has no such gap.
   log_end_offset_ = std::max(kept_to, log_start_offset_);
   recovery_point_ = std::min(recovery_point_, log_end_offset_);
   if (epochs_->TruncateFromEnd(log_end_offset_)) SaveEpochsSoon();
@@ -74,7 +77,8 @@ Status Log::TruncateFullyAndStartAt(Offset offset) {
   segments_->recent().Clear();
   ++generation_;
   while (!segments_->empty()) DOHLE_RETURN_IF_ERROR(RemoveSegment(segments_->size() - 1));
-  // In memory first: a log without a segment would be none, should there be no room for its files.
+  // The segment is added in memory first, so that the log has an active segment even if the disk is too full
+  // to create its files.
   segments_->Add(Segment::Begin({file_system_, &directory_, offset, ""}, last_flush_ms_));
   producers_->Clear();
   producers_->set_end_offset(offset);
@@ -112,7 +116,7 @@ StatusOr<int> Log::ApplyRetention(int64_t now_ms, Offset high_watermark) {
       DOHLE_ASSIGN_OR_RETURN(fact.largest_timestamp_ms, segment.LargestTimestampMs());
     }
     facts.push_back(fact);
-    // The oldest go first: what follows one that stays, stays.
+    // Segments are deleted oldest first, so the timestamps after a segment that is retained need not be read.
     if (time_matters && now_ms - fact.largest_timestamp_ms <= config_->retention_ms &&
         config_->retention_bytes < 0 && segment.base_offset() > log_start_offset_) {
       break;
@@ -124,7 +128,8 @@ StatusOr<int> Log::ApplyRetention(int64_t now_ms, Offset high_watermark) {
   int removed = 0;
   Status done;
   while (done.ok() && removed < plan.segments) {
-    // Last, where Kafka does it first: a full disk may refuse it, and the others make room.
+    // Kafka rolls before it deletes anything. Here the roll comes last, because on a full disk it may succeed
+    // only after the other segments have been deleted.
     if (segments_->size() == 1) done = Roll(log_end_offset_, now_ms, /*dropping=*/true);
     if (!done.ok()) break;
     log::Info("storage", "{}: deleting the segment at {} ({})", ToString(partition_),

@@ -12,7 +12,8 @@ namespace {
 
 constexpr size_t kMostBytes = 64 << 10;
 
-// The part of java.util.Properties that such a file can have: comments, key=value or key:value, backslashes.
+// Parses the subset of java.util.Properties that can occur in this file: comments, key=value, key:value and
+// backslash escapes.
 std::map<std::string, std::string, std::less<>> ParseProperties(std::string_view text) {
   std::map<std::string, std::string, std::less<>> properties;
   while (!text.empty()) {
@@ -66,7 +67,7 @@ StatusOr<MetaProperties> ParseMetaProperties(std::string_view text) {
   const auto [end, error] = std::from_chars(node.data(), node.data() + node.size(), node_id);
   if (error != std::errc() || end != node.data() + node.size() || node_id < 0) return Wrong("no node.id");
   parsed.node_id = NodeId(node_id);
-  // Directories formatted before KIP-858 have none: the zero id.
+  // A directory that was formatted before KIP-858 has no id, so its id remains zero.
   if (const std::string_view id = get("directory.id"); !id.empty()) {
     const auto directory_id = Uuid::Parse(id);
     if (!directory_id) return Wrong("malformed directory.id");

@@ -1,5 +1,5 @@
-// meta.properties: what a log directory belongs to (KIP-631, KIP-858). Version 1: cluster.id, node.id,
-// directory.id.
+// Reads and writes meta.properties, which identifies a log directory and the cluster and node that own it
+// (KIP-631, KIP-858). Only version 1 is supported, which has the keys cluster.id, node.id and directory.id.
 #pragma once
 
 #include <cstdint>
@@ -22,14 +22,16 @@ struct MetaProperties {
   friend bool operator==(const MetaProperties&, const MetaProperties&) = default;
 };
 
-// As java.util.Properties stores them; `now_ms` is in the comment.
+// Returns the file's content in the format of java.util.Properties. `now_ms` is the date in its header
+// comment.
 std::string EncodeMetaProperties(const MetaProperties& properties, int64_t now_ms);
-// kDataLoss if it is malformed or not of version 1 (version 0 is that of ZooKeeper mode).
+// Parses the file's content. Returns kDataLoss if it is malformed or not of version 1. Version 0 belongs to
+// ZooKeeper mode.
 StatusOr<MetaProperties> ParseMetaProperties(std::string_view text);
 
-// kNotFound: the directory isn't formatted.
+// Reads the file in `directory`. Returns kNotFound if the directory is not formatted.
 StatusOr<MetaProperties> ReadMetaProperties(env::FileSystem& file_system, const std::string& directory);
-// Makes the directory if need be. kAlreadyExists if it is formatted.
+// Writes the file, and creates `directory` if necessary. Returns kAlreadyExists if it is already formatted.
 Status FormatLogDirectory(env::FileSystem& file_system, const std::string& directory,
                           const MetaProperties& properties, int64_t now_ms);
 

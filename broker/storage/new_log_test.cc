@@ -1,4 +1,4 @@
-// A log that was begun in memory: what it is before it has files, and how it gets them.
+// Tests a log from Log::Begin(), both before it has files and when it creates them.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -114,7 +114,7 @@ TEST_F(NewLogTest, AFullDiskIsTriedAgain) {
   EXPECT_EQ(In("/d/t-0"), kFiles);
 }
 
-TEST_F(NewLogTest, NeverTakesTheFilesOfAnother) {
+TEST_F(NewLogTest, NeverOverwritesExistingDirectory) {
   ASSERT_TRUE(file_system_.CreateDirectories("/d/t-0").ok());
   ASSERT_TRUE(file_system_.WriteWhole("/d/t-0/00000000000000000000.log", "records").ok());
   EXPECT_TRUE(absl::IsDataLoss(Append().status()));
@@ -127,7 +127,7 @@ TEST_F(NewLogTest, IsRenamedWithoutADirectory) {
   EXPECT_EQ(In("/d"), Names());
 }
 
-TEST_F(NewLogTest, ARestartElsewhereMakesFilesThere) {
+TEST_F(NewLogTest, FullTruncationCreatesFilesAtNewOffset) {
   ASSERT_TRUE(log_->TruncateFullyAndStartAt(Offset(40)).ok());
   EXPECT_EQ(log_->log_end_offset(), Offset(40));
   ASSERT_TRUE(Append().ok());

@@ -1,5 +1,6 @@
-// `.index`: from offsets to positions, sparse. Entries of 8 bytes: offset relative to the segment's base,
-// position; the offset is the last one of the batch at that position.
+// Implements the `.index` file, which is a sparse map from offsets to byte positions in a segment. Each entry
+// has 8 bytes. It contains the last offset of a batch, relative to the segment's base offset, and the
+// position at which that batch starts.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +17,7 @@ struct OffsetPosition {
   friend bool operator==(const OffsetPosition&, const OffsetPosition&) = default;
 };
 
+// This class is not thread-safe.
 class OffsetIndex {
  public:
   static constexpr size_t kEntryBytes = 8;
@@ -24,15 +26,15 @@ class OffsetIndex {
   IndexFile& file() { return file_; }
   const IndexFile& file() const { return file_; }
 
-  // All others after file().Load or Create.
+  // The following methods require that file() has been loaded or created.
   StatusOr<OffsetPosition> Entry(const SegmentPlace& place, uint64_t i);
-  // The last entry at or below `offset`; the begin of the segment if there is none.
+  // Returns the last entry whose offset is at most `offset`, or {base offset, 0} if there is none.
   StatusOr<OffsetPosition> Lookup(const SegmentPlace& place, Offset offset);
-  // The last entry whose position is at or below; likewise.
+  // Returns the last entry whose position is at most `position`, or {base offset, 0} if there is none.
   StatusOr<OffsetPosition> LookupPosition(const SegmentPlace& place, uint64_t position);
   StatusOr<OffsetPosition> Last(const SegmentPlace& place);
   void Append(const SegmentPlace& place, OffsetPosition entry);
-  // Keeps the entries below `offset`.
+  // Removes the entries whose offsets are at or above `offset`.
   Status Truncate(const SegmentPlace& place, Offset offset);
 
  private:

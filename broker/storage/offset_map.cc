@@ -82,7 +82,7 @@ OffsetMap::Slot& OffsetMap::FindIn(std::vector<Slot>& slots, const KeyHash& hash
 }
 
 bool OffsetMap::Grow() {
-  // Both tables are there for a moment, and count.
+  // The old and the new table exist at the same time, so both count towards the limit.
   if (slots_.size() >= max_slots_) return false;
   const size_t slots = std::min(slots_.size() * 2, max_slots_ - slots_.size());
   if (slots <= slots_.size()) return false;
@@ -99,8 +99,8 @@ bool OffsetMap::Put(std::string_view key, Offset offset) {
   Slot* slot = &FindIn(slots_, hash);
   if (slot->offset < Offset(0)) {
     const auto over = [&](size_t tenths) { return (used_ + 1) * 10 > slots_.size() * tenths; };
-    // Probes stay short at three quarters; where nothing can grow any more nine tenths must do, as in Kafka
-    // (log.cleaner.io.buffer.load.factor).
+    // The table grows at a load of 70%, which keeps the probe sequences short. When it cannot grow any more,
+    // it is filled to 90%, like Kafka's default log.cleaner.io.buffer.load.factor.
     if (over(7) && Grow()) slot = &FindIn(slots_, hash);
     if (over(9)) return false;
     slot->hash = hash;

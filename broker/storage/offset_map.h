@@ -1,8 +1,8 @@
-// From keys to the last offset at which each was written, as the log cleaner needs it: keys are kept as
-// hashes of 128 bits (SipHash, keyed so that nobody can aim for a collision, which would lose a record), 24
-// bytes a slot. Kafka's SkimpyOffsetMap, but it grows as needed in place of taking the whole budget at once.
+// Maps each record key to the last offset at which it was written, for the log cleaner. It corresponds to
+// Kafka's SkimpyOffsetMap, but grows on demand instead of allocating its whole budget at once.
 //
-// No lock. A table of open addressing; nothing is ever removed.
+// The map stores a 128-bit hash of each key, in slots of 24 bytes. A collision would lose a record, so the
+// hash is SipHash with a secret key, which prevents clients from constructing collisions.
 #pragma once
 
 #include <cstdint>
@@ -20,25 +20,27 @@ struct KeyHash {
   friend bool operator==(const KeyHash&, const KeyHash&) = default;
 };
 
-// The key of the hash function; chance gives it.
+// The secret key of the hash function. It should be chosen at random.
 struct HashKey {
   uint64_t first = 0;
   uint64_t second = 0;
 };
 
-// SipHash-2-4 with 128 bits of output.
+// Returns the 128-bit SipHash-2-4 of `bytes`.
 KeyHash HashOf(std::string_view bytes, const HashKey& key);
 
+// A hash table with open addressing, from which entries are never removed. This class is not thread-safe.
 class OffsetMap {
  public:
   static constexpr size_t kSlotBytes = 24;
 
-  // Never holds more than `max_bytes`, not even while it grows.
+  // The map never uses more than `max_bytes`, even while it grows.
   OffsetMap(uint64_t max_bytes, const HashKey& key);
 
-  // False: there is no place for another key. A later offset replaces an earlier one.
+  // Stores `offset` for `key`, unless the key already has a higher offset. Returns false if the key is new
+  // and the map is full.
   bool Put(std::string_view key, Offset offset);
-  // kNoOffset if the key isn't there.
+  // Returns the offset of `key`, or kNoOffset if the key is not in the map.
   Offset Get(std::string_view key) const;
   size_t size() const { return used_; }
   uint64_t bytes() const { return slots_.size() * kSlotBytes; }
@@ -46,7 +48,7 @@ class OffsetMap {
  private:
   struct Slot {
     KeyHash hash;
-    Offset offset{-1};  // -1: free
+    Offset offset{-1};  // It is -1 if the slot is free.
   };
   static_assert(sizeof(Slot) == kSlotBytes);
   Slot& FindIn(std::vector<Slot>& slots, const KeyHash& hash) const;

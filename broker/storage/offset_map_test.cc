@@ -5,7 +5,7 @@
 namespace dohle::storage {
 namespace {
 
-TEST(OffsetMapTest, HoldsWhatFits) {
+TEST(OffsetMapTest, StoresKeysUpToMemoryLimit) {
   OffsetMap map(1000 * OffsetMap::kSlotBytes, HashKey{1, 2});
   EXPECT_LE(map.bytes(), 64 * OffsetMap::kSlotBytes);
   int64_t count = 0;
@@ -18,7 +18,7 @@ TEST(OffsetMapTest, HoldsWhatFits) {
   EXPECT_EQ(map.Get("key0"), Offset(5000));
 }
 
-// The vector of the reference implementation: key 00..0f, no input.
+// This is the test vector of the reference implementation for the key 00..0f and an empty input.
 TEST(OffsetMapTest, IsSipHash128) {
   const KeyHash hash = HashOf("", {0x0706050403020100u, 0x0f0e0d0c0b0a0908u});
   EXPECT_EQ(hash.low, 0xe6a825ba047f81a3u);

@@ -1,5 +1,5 @@
-// The directories of partitions within a log directory: their names, and partition.metadata in them
-// (KIP-516).
+// Defines the names of the partition directories in a log directory, and the file partition.metadata, which
+// stores the topic id (KIP-516).
 #pragma once
 
 #include <array>
@@ -15,10 +15,10 @@
 namespace dohle::storage {
 
 enum class PartitionDirectoryKind {
-  kCurrent,  // topic-0
-  kFuture,   // topic-0.<32 hex digits>-future: being moved here from another directory (KIP-113)
-  kDelete,   // topic-0.<32 hex digits>-delete: to be removed
-  kStray,    // topic-0.<32 hex digits>-stray: the cluster doesn't know it, kept for the operator
+  kCurrent,  // "topic-0" is a regular log.
+  kFuture,   // "topic-0.<32 hex digits>-future" is being moved here from another directory (KIP-113).
+  kDelete,   // "topic-0.<32 hex digits>-delete" is waiting to be removed.
+  kStray,    // "topic-0.<32 hex digits>-stray" is unknown to the cluster, and is kept for an administrator.
 };
 
 struct PartitionDirectoryName {
@@ -26,21 +26,26 @@ struct PartitionDirectoryName {
   PartitionDirectoryKind kind = PartitionDirectoryKind::kCurrent;
 };
 
-// Nothing if it is no partition's directory. A topic cut short in a -delete name comes back as it stands.
+// Parses a directory name, or returns nothing if it is not that of a partition. If the topic name was
+// shortened to fit, the result contains the shortened name.
 std::optional<PartitionDirectoryName> ParsePartitionDirectoryName(std::string_view name);
-// At most 255 bytes: the topic is cut if need be, as Kafka does. `unique` for all kinds but kCurrent.
+// Returns the name of a partition's directory. As in Kafka, the topic name is shortened if the result would
+// exceed 255 bytes. `unique` provides the hex digits for all kinds except kCurrent.
 std::string PartitionDirectoryNameOf(const TopicPartition& partition, PartitionDirectoryKind kind,
                                      const Uuid& unique);
-// The path of the partition's directory `path` once it has that name: it stays in its log directory.
+// Returns the path that the partition directory `path` has after it is renamed to `kind` within its log
+// directory.
 std::string RenamedPartitionDirectory(const std::string& path, const TopicPartition& partition,
                                       PartitionDirectoryKind kind, const Uuid& unique);
 
-// Whether a kFuture directory can bear the whole name: the next start must know it again.
+// Returns true if the name of a kFuture directory can contain the whole topic name. Otherwise, the next start
+// could not identify the partition of the directory.
 bool HasFutureName(const TopicPartition& partition);
 
 std::string EncodePartitionMetadata(const TopicId& topic_id);
 StatusOr<TopicId> ParsePartitionMetadata(std::string_view text);
-// The zero id if there is no such file.
+// Reads the topic id in the partition's `directory`. Returns the zero id if the file does not exist, and
+// kDataLoss if it is malformed.
 StatusOr<TopicId> ReadPartitionMetadata(env::FileSystem& file_system, const std::string& directory);
 
 }  // namespace dohle::storage

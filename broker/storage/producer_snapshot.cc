@@ -1,6 +1,6 @@
-// The snapshot format: int16 version, uint32 CRC-32C of the rest, int32 count, then for each producer its id,
-// epoch, last sequence, last offset, offset delta, timestamp, coordinator epoch and the first offset of its
-// open transaction (-1).
+// Implements Kafka's producer snapshot format. The header contains an int16 version, a uint32 CRC-32C of the
+// remaining bytes, and an int32 count. Each entry contains a producer's id, epoch, last sequence number, last
+// offset, offset delta, timestamp, coordinator epoch, and the first offset of its open transaction or -1.
 #include <algorithm>
 #include <vector>
 
@@ -22,7 +22,7 @@ std::string EncodeProducerSnapshot(const absl::flat_hash_map<ProducerId, Produce
   std::string body;
   body.reserve(4 + producers.size() * kEntryBytes);
   AppendBig<int32_t>(body, static_cast<int32_t>(producers.size()));
-  // By id: the same state makes the same file.
+  // The entries are sorted by id, so that the same state always produces the same file.
   std::vector<ProducerId> ids;
   ids.reserve(producers.size());
   for (const auto& [id, entry] : producers) ids.push_back(id);

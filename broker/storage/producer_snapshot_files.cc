@@ -69,7 +69,7 @@ Status ProducerSnapshotFiles::LoadLatest(env::FileSystem& file_system, const std
   while (!offsets_.empty()) {
     const std::string path = PathOf(directory, offsets_.back());
     states.Clear();
-    // It is as large as the producers are many: 64 MiB don't do for 1.5 million.
+    // The size grows with the number of producers. The default limit of 64 MiB is too small for 1.5 million.
     auto bytes = file_system.ReadWhole(path, UINT64_MAX);
     Status loaded = bytes.ok() ? LoadProducerSnapshot(*bytes, states) : bytes.status();
     if (loaded.ok()) {

@@ -1,5 +1,6 @@
-// The `.snapshot` files of a log: one at the base of each segment but the first, and one «stray» at the end
-// of the log (clean shutdown) or at a flush, so that a restart replays little.
+// Manages the producer snapshots (`.snapshot` files) of a log. A snapshot is written at the base offset of
+// every segment except the first. A clean shutdown or a flush may write an additional snapshot at the log
+// end, so that a restart has little to replay. Only the latest of these additional snapshots is kept.
 #pragma once
 
 #include <cstdint>
@@ -17,22 +18,24 @@ namespace dohle::storage {
 
 class SegmentList;
 
+// This class is not thread-safe. It belongs to one log. The methods that take a file system block.
 class ProducerSnapshotFiles {
  public:
-  // `offsets`: of the files that are there.
+  // `offsets` are the offsets of the existing snapshot files.
   explicit ProducerSnapshotFiles(std::vector<Offset> offsets);
   ~ProducerSnapshotFiles();
   ProducerSnapshotFiles(const ProducerSnapshotFiles&) = delete;
   ProducerSnapshotFiles& operator=(const ProducerSnapshotFiles&) = delete;
 
-  // Writes the state as of its end offset, unless that snapshot exists. The file stays open until
-  // TakeUnsynced() hands it to a flush.
+  // Writes a snapshot of `states` at its end offset, unless a snapshot at or above that offset exists. The
+  // file stays open until TakeUnsynced() hands it to a flush.
   Status Take(env::FileSystem& file_system, const std::string& directory, const ProducerStates& states);
-  // Loads the latest usable one in (start, end] into `states` (cleared), which then ends there, or begins
-  // empty at `start`. Files outside and corrupt ones are deleted.
+  // Replaces `states` with the latest valid snapshot in (start, end], and sets its end offset to that of the
+  // snapshot. If there is none, `states` becomes empty with the end offset `start`. Snapshots outside this
+  // range and corrupt snapshots are deleted.
   Status LoadLatest(env::FileSystem& file_system, const std::string& directory, Offset start, Offset end,
                     ProducerStates& states);
-  // Deletes those that are neither at a segment's base nor the latest.
+  // Deletes every snapshot that is neither the latest nor at the base offset of a segment.
   Status RemoveStrays(env::FileSystem& file_system, const std::string& directory,
                       const SegmentList& segments);
   Status RemoveBelow(env::FileSystem& file_system, const std::string& directory, Offset offset);
@@ -55,8 +58,8 @@ class ProducerSnapshotFiles {
   template <typename Condition>
   Status RemoveIf(env::FileSystem& file_system, const std::string& directory, Condition condition);
 
-  std::vector<Offset> offsets_;  // ascending
-  uint64_t bytes_since_ = 0;     // appended since the last was taken
+  std::vector<Offset> offsets_;  // The offsets of the files, in ascending order.
+  uint64_t bytes_since_ = 0;     // The number of bytes appended to the log since the last snapshot.
   std::vector<std::shared_ptr<env::File>> unsynced_;
 };
 

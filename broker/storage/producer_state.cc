@@ -16,7 +16,8 @@ void AddBatch(ProducerEntry& entry, const ProducerBatch& batch) {
   if (entry.batch_count == ProducerEntry::kRetainedBatches) {
     std::move(entry.batches.begin() + 1, entry.batches.end(), entry.batches.begin());
     --entry.batch_count;
-    // The window is as full as a producer may rely on.
+    // The entry now holds as many batches as a producer may have in flight, so no retry can refer to a batch
+    // that the snapshot omitted.
     entry.batches_forgotten = false;
   }
   entry.batches[entry.batch_count++] = batch;
@@ -30,8 +31,8 @@ void SetEpoch(ProducerEntry& entry, ProducerEpoch epoch) {
   entry.first_inherited_sequence = entry.last_inherited_sequence = -1;
 }
 
-// Whether a batch that ends with `last_sequence` comes before one that begins with `first_sequence`, both
-// being of the last few of a producer: sequences wrap.
+// Returns true if a batch that ends with `last_sequence` precedes one that starts with `first_sequence`.
+// Sequence numbers wrap, so both must belong to recent batches of the same producer.
 bool Precedes(int32_t last_sequence, int32_t first_sequence) {
   constexpr uint32_t kHalf = uint32_t{1} << 30;
   const uint32_t distance =
@@ -66,7 +67,8 @@ int32_t ProducerBatch::first_sequence() const {
 
 AppendRejection ProducerStates::CheckSequence(const ProducerEntry* entry, const BatchHeader& batch,
                                               std::string& reason) const {
-  // Nothing known (expired, or its records are deleted): any sequence is taken.
+  // Any sequence number is accepted from an unknown producer, because its state may have expired or its
+  // records may have been deleted.
   if (entry == nullptr || entry->epoch.value() < 0) return AppendRejection::kNone;
   if (batch.producer_epoch != entry->epoch) {
     if (batch.base_sequence == 0) return AppendRejection::kNone;
@@ -99,8 +101,8 @@ ProducerStates::Verdict ProducerStates::Check(const BatchHeader& batch,
         return verdict;
       }
     }
-    // Batches of one epoch are appended in order only, so what comes before the oldest that is known was
-    // here.
+    // The batches of one producer epoch are only appended in order. A batch that precedes the oldest retained
+    // one must therefore have been appended earlier.
     if ((entry->batches_forgotten || IsInherited(*entry, batch)) && entry->batch_count > 0 &&
         batch.base_sequence >= 0 && Precedes(batch.last_sequence(), entry->batches[0].first_sequence())) {
       verdict.appended_before = entry->batches[0].first_offset();
@@ -171,14 +173,15 @@ std::optional<CompletedTransaction> ProducerStates::Apply(const BatchHeader& bat
     }
     return std::nullopt;
   }
-  if (!marker) return std::nullopt;  // an emptied batch of a compacted log, or no transaction's
+  // A control batch has no marker if compaction has emptied it or if it does not belong to a transaction.
+  if (!marker) return std::nullopt;
   ProducerEntry& entry = EntryFor(batch.producer_id);
   const Offset first = entry.current_transaction_first_offset;
   SetEpoch(entry, batch.producer_epoch);
   entry.coordinator_epoch = marker->coordinator_epoch;
   entry.last_timestamp_ms = marker->timestamp_ms;
   entry.current_transaction_first_offset = kNoOffset;
-  // A marker without records changes no last stable offset.
+  // A transaction without records does not affect the last stable offset.
   if (first.value() < 0) return std::nullopt;
   return Complete(batch.producer_id, first, batch.base_offset, marker->abort);
 }

@@ -1,5 +1,6 @@
-// What a log knows of its producers (KIP-98): the last batches of each, to refuse duplicates and gaps, and
-// the transactions that are open. Pure state: the log feeds it every batch that it appends or replays.
+// Tracks the idempotent and transactional producers of a log (KIP-98). It keeps the last batches of each
+// producer in order to detect duplicates and sequence gaps, and it keeps the open transactions. The log
+// passes it every batch that it appends or replays.
 #pragma once
 
 #include <array>
@@ -16,6 +17,7 @@
 
 namespace dohle::storage {
 
+// The sequence numbers and offsets of one appended batch.
 struct ProducerBatch {
   int32_t last_sequence = -1;
   Offset last_offset{-1};
@@ -23,20 +25,22 @@ struct ProducerBatch {
   int64_t timestamp_ms = -1;
 
   Offset first_offset() const { return last_offset - offset_delta; }
-  int32_t first_sequence() const;  // sequences wrap
+  // Returns the sequence number of the first record, taking wraparound into account.
+  int32_t first_sequence() const;
 };
 
-// As the snapshot file has it, plus the batches before the last.
+// The state of one producer. It contains the fields of a snapshot entry and the batches before the last one.
 struct ProducerEntry {
   static constexpr size_t kRetainedBatches = 5;
 
   ProducerEpoch epoch{-1};
   int32_t coordinator_epoch = -1;
   int64_t last_timestamp_ms = -1;
-  Offset current_transaction_first_offset{-1};  // -1: none is open
+  Offset current_transaction_first_offset{-1};  // It is -1 if no transaction is open.
   std::array<ProducerBatch, kRetainedBatches> batches;
   uint8_t batch_count = 0;
-  // Out of a snapshot, which holds the last batch alone: those before it were here, but are forgotten.
+  // True if the entry was loaded from a snapshot and has not yet dropped a batch from `batches`. A snapshot
+  // contains only the last batch, so the producer may still retry earlier batches that are missing here.
   bool batches_forgotten = false;
   // The leader epoch of the last batch, or -1 if it is unknown.
   LeaderEpoch leader_epoch{-1};
@@ -52,7 +56,7 @@ struct ProducerEntry {
   bool in_transaction() const { return current_transaction_first_offset.value() >= 0; }
 };
 
-// One line of DescribeProducers.
+// One producer in a DescribeProducers response.
 struct ProducerDescription {
   ProducerId producer_id;
   ProducerEpoch epoch;
@@ -62,23 +66,26 @@ struct ProducerDescription {
   Offset current_transaction_first_offset{-1};
 };
 
-// The value of a transaction marker (control record type 0 abort, 1 commit).
+// The content of a transaction marker, which is a control record of type 0 (abort) or 1 (commit).
 struct EndTransactionMarker {
   bool abort = false;
   int32_t coordinator_epoch = 0;
   int64_t timestamp_ms = -1;
 };
-// Of an uncompressed control batch with a header. Nothing if it is no transaction marker (or malformed).
+// Parses the control batch `batch`, including its header. Returns nothing if the batch is malformed or does
+// not contain a transaction marker.
 std::optional<EndTransactionMarker> ParseEndTransactionMarker(std::string_view batch);
 
 struct CompletedTransaction {
   ProducerId producer_id;
   Offset first_offset;
-  Offset last_offset;  // of the marker
+  Offset last_offset;  // The offset of the marker.
   bool aborted = false;
+  // The first offset of the oldest other open transaction, or the offset after the marker if there is none.
   Offset last_stable_offset;
 };
 
+// This class performs no I/O and is not thread-safe.
 class ProducerStates {
  public:
   // Clients can invent producer ids, so the number of producers without an open transaction is limited. When
@@ -87,21 +94,26 @@ class ProducerStates {
   static constexpr size_t kMaxProducers = 25'000;
   static constexpr size_t kEvictedProducers = 5'000;
 
+  // The result of Check(). If no field is set, the batch may be appended.
   struct Verdict {
     AppendRejection rejection = AppendRejection::kNone;
     std::string reason;
-    std::optional<ProducerBatch> duplicate;
-    // It was appended before this offset, where exactly is forgotten: a repetition, too.
+    std::optional<ProducerBatch> duplicate;  // The original, if the batch is a retry.
+    // This is set if the batch is a retry whose original offsets are no longer known. They are below this
+    // offset.
     std::optional<Offset> appended_before;
   };
 
-  // Would this batch be taken? `marker` of a control batch. Changes nothing.
+  // Checks whether `batch` may be appended, without changing any state. `marker` is the content of a control
+  // batch.
   Verdict Check(const BatchHeader& batch, const std::optional<EndTransactionMarker>& marker,
                 AppendOrigin origin) const;
-  // The batch is in the log, with its final offsets. What it completed, if anything.
+  // Updates the state for a batch that is in the log with its final offsets. Returns the transaction that the
+  // batch completed, if any.
   std::optional<CompletedTransaction> Apply(const BatchHeader& batch,
                                             const std::optional<EndTransactionMarker>& marker);
 
+  // See the methods of Log with the same names.
   std::optional<Offset> first_unstable_offset() const;
   void OnHighWatermark(Offset high_watermark);
   bool HasOngoingTransaction(ProducerId producer_id, ProducerEpoch epoch) const;
@@ -109,17 +121,18 @@ class ProducerStates {
   // Forgets idle producers without an open transaction.
   void RemoveExpired(int64_t now_ms, int64_t expiration_ms);
 
-  void Insert(ProducerId producer_id, const ProducerEntry& entry);  // out of a snapshot
+  // Adds an entry that was loaded from a snapshot.
+  void Insert(ProducerId producer_id, const ProducerEntry& entry);
   void Clear();
   const absl::flat_hash_map<ProducerId, ProducerEntry>& producers() const { return producers_; }
-  // Everything below has been applied.
+  // Returns the offset below which all batches have been applied.
   Offset end_offset() const { return end_offset_; }
   void set_end_offset(Offset offset) { end_offset_ = offset; }
 
  private:
   struct Transaction {
     ProducerId producer_id;
-    Offset last_offset{-1};  // -1: open
+    Offset last_offset{-1};  // It is -1 while the transaction is open.
   };
   // Returns the entry of `producer_id`, which is created if necessary.
   ProducerEntry& EntryFor(ProducerId producer_id);
@@ -130,12 +143,14 @@ class ProducerStates {
                                 bool aborted);
 
   absl::flat_hash_map<ProducerId, ProducerEntry> producers_;
-  std::map<Offset, Transaction> ongoing_;       // by first offset
-  std::map<Offset, Transaction> unreplicated_;  // finished, the marker not yet below the high watermark
+  std::map<Offset, Transaction> ongoing_;  // The open transactions, by first offset.
+  // The completed transactions whose markers are not yet below the high watermark, by first offset.
+  std::map<Offset, Transaction> unreplicated_;
   Offset end_offset_{0};
 };
 
-// `.snapshot`: version 1, CRC, entries. kDataLoss if it is corrupt.
+// These functions encode and load a `.snapshot` file of version 1. Loading returns kDataLoss if the file is
+// corrupt.
 std::string EncodeProducerSnapshot(const absl::flat_hash_map<ProducerId, ProducerEntry>& producers);
 Status LoadProducerSnapshot(std::string_view bytes, ProducerStates& into);
 

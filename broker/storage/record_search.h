@@ -1,4 +1,4 @@
-// Looks into a stored batch for one record.
+// Searches the records of a stored batch by timestamp.
 #pragma once
 
 #include <cstdint>

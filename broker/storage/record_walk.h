@@ -1,5 +1,5 @@
-// The cheapest walk over the records of an uncompressed batch that still refuses malformed bytes: what a
-// produce request costs per record. Kafka walks too.
+// Iterates over the records of an uncompressed batch, and does the minimum of work that is needed to reject
+// malformed records. This loop is the per-record cost of a Produce request. Kafka also checks every record.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,8 @@ struct WalkedRecord {
   bool has_key = false;
 };
 
-// Calls `see(index, record)` for each of `count` records. Null if all was well, otherwise what was wrong.
+// Calls `see(index, record)` for each of the `count` records in `payload`. Returns null on success, and
+// otherwise a static string that describes the error.
 template <typename See>
 const char* WalkRecords(std::string_view payload, int32_t count, See see) {
   VarintReader all(payload);

@@ -1,6 +1,8 @@
-// What a recovery finds past the recovery point may be in the page cache only: the last process can have
-// ended between an append and its flush. Where flush.messages says that readers see nothing but what is on
-// the disk, it is brought there before anybody is served. Kafka leaves it to the next flush.
+// Flushes recovered logs at startup.
+//
+// Records above the recovery point may exist only in the page cache, because the previous process may have
+// died between an append and its flush. If flush.messages requires records to be on the disk before consumers
+// see them, the broker syncs them before it serves requests. Kafka leaves them to the next flush.
 #pragma once
 
 #include <cstdint>
@@ -13,16 +15,19 @@
 
 namespace dohle::storage {
 
-// Up to where a log's records are as safe on the disk as flush.messages asks: its end, or the recovery point
-// where a flush is due.
+// Returns the offset below which the records of `log` are as durable as flush.messages requires. That is the
+// recovery point if a flush is due, and the log end offset otherwise.
 inline Offset SafeEndOffset(const Log& log) {
   const bool due = log.log_end_offset() - log.recovery_point() >= log.config().flush_messages;
   return due ? log.recovery_point() : log.log_end_offset();
 }
 
-// For each of `logs`, which lie in one file system, what came of its flush: OK, too, where none is due.
-// `together` (may be null: it can't) syncs that file system as a whole, which spares thousands of syncs.
-// Nobody uses the logs meanwhile. I/O threads.
+// Flushes each of `logs` for which flush.messages requires it. Returns one status for each log, which is OK
+// if no flush was needed.
+//
+// All logs must be on the same file system. `together` syncs that file system as a whole, which can replace
+// thousands of individual syncs. It is null if that is not supported. The function must run on an I/O thread,
+// and the logs must not be used during the call.
 std::vector<Status> FlushRecoveredTails(std::span<Log* const> logs, env::WholeFileSystem* together,
                                         int64_t now_ms);
 

@@ -34,7 +34,7 @@ class RecoveredTailTest : public ::testing::Test {
       logs_.push_back(*Log::Open(options));
     }
   }
-  // As a process leaves them that dies between the appends and their flushes.
+  // Leaves `count` logs in the state of a process that has died between the appends and their flushes.
   void LeaveTails(int count) {
     Open(count);
     for (const auto& log : logs_) {
@@ -50,7 +50,7 @@ class RecoveredTailTest : public ::testing::Test {
     for (const auto& log : logs_) logs.push_back(log.get());
     return FlushRecoveredTails(logs, together, 2);
   }
-  // Many times, as the disk may keep by chance what was never flushed.
+  // The check is repeated, because the simulated disk may keep unflushed data by chance.
   void ExpectSafe(bool together, int count) {
     for (int round = 0; round < 10; ++round) {
       LeaveTails(count);
@@ -73,11 +73,11 @@ class RecoveredTailTest : public ::testing::Test {
   std::vector<std::unique_ptr<Log>> logs_;
 };
 
-TEST_F(RecoveredTailTest, SurvivesThePower) { ExpectSafe(false, 2); }
+TEST_F(RecoveredTailTest, SurvivesPowerFailure) { ExpectSafe(false, 2); }
 
-TEST_F(RecoveredTailTest, ManyAreFlushedWithTheirFileSystem) { ExpectSafe(true, 20); }
+TEST_F(RecoveredTailTest, FlushesManyLogsWithOneFileSystemSync) { ExpectSafe(true, 20); }
 
-TEST_F(RecoveredTailTest, IsLeftToLaterWhereNothingIsPromised) {
+TEST_F(RecoveredTailTest, SkipsFlushWhenFlushMessagesIsNotReached) {
   config_.flush_messages = kRecords + 1;
   LeaveTails(1);
   EXPECT_EQ(SafeEndOffset(*logs_.front()), Offset(kRecords));
@@ -85,7 +85,7 @@ TEST_F(RecoveredTailTest, IsLeftToLaterWhereNothingIsPromised) {
   EXPECT_EQ(logs_.front()->recovery_point(), Offset(0));
 }
 
-TEST_F(RecoveredTailTest, ADiskThatFailsIsNotBelieved) {
+TEST_F(RecoveredTailTest, FailedSyncDoesNotAdvanceSafeEndOffset) {
   LeaveTails(2);
   node_.disk().AddFault({.pattern = "/d/t-1/*.log", .op = env::DiskOp::kSync});
   const std::vector<Status> flushed = Flush(nullptr);

@@ -26,8 +26,8 @@ RetentionPlan PlanRetention(std::span<const SegmentFacts> facts, size_t segment_
   if (!config.cleanup_delete) return plan;
 
   if (config.retention_ms >= 0) {
-    // What compaction has emptied has no time: it goes with the records that follow. Who reads there finds
-    // them until then.
+    // A segment that compaction has emptied has no timestamp, so it is deleted together with the next segment
+    // that expires. Until then, a consumer that fetches from it receives the records that follow.
     for (i = 0; removable(i); ++i) {
       if (facts[i].bytes == 0) continue;
       if (now_ms - facts[i].largest_timestamp_ms <= config.retention_ms) break;

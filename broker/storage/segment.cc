@@ -34,8 +34,9 @@ std::unique_ptr<Segment> Segment::Begin(const SegmentPlace& place, int64_t creat
 }
 
 Status Segment::CreateFiles() {
-  // The log first: of what the power cuts off a start makes indexes anew, but not a log. Where one of them
-  // can't be made none stays: an empty segment alone would hide what the one before it takes since.
+  // The log file is created first, because the next start can rebuild a missing index but not a missing log
+  // file. If any file cannot be created, all of them are removed. A leftover empty segment would otherwise
+  // hide the records that are later appended to the previous segment.
   Status created = place_.CreateEmptyFile(kLogSuffix);
   if (created.ok()) created = offset_index_.file().Create(place_);
   if (created.ok()) created = time_index_.file().Create(place_);
@@ -83,7 +84,8 @@ Status Segment::Append(std::string_view bytes, std::span<const BatchHeader> head
   DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
   DOHLE_RETURN_IF_ERROR(MaxTimestamp().status());
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, this->file());
-  // Whole batches of an append that failed would be found by a recovery behind a shorter one that didn't.
+  // The remains of a failed append are removed first. Otherwise, a recovery could find its batches behind a
+  // shorter append that succeeded.
   if (remains_) DOHLE_RETURN_IF_ERROR(CutRemains());
   file_.MarkWritten();
   Status done = file->WriteAt(size_, bytes);
@@ -92,7 +94,7 @@ Status Segment::Append(std::string_view bytes, std::span<const BatchHeader> head
     size_ += bytes.size();
     return done;
   }
-  // The append has failed as a whole: its offsets are given out again, so its bytes may not stay.
+  // The offsets of the failed append will be assigned again, so its bytes must not stay in the file.
   remains_ = true;
   if (Status cut = CutRemains(); !cut.ok()) {
     log::Error("storage",
@@ -117,7 +119,8 @@ Status Segment::IndexAppended(std::span<const BatchHeader> headers, int32_t inde
   const uint64_t bytes_since_index_entry = bytes_since_index_entry_;
   Status indexed = IndexBatches(headers, size_, index_interval_bytes);
   if (indexed.ok()) {
-    // The records are written: that an index entry isn't (disk full) delays it, no more.
+    // The records are already written, so a failure is ignored. If the disk is full, the index entries stay
+    // buffered and are written later.
     if (offset_index_.file().write_due() || time_index_.file().write_due()) (void)WriteIndexes();
     return indexed;
   }
@@ -258,7 +261,7 @@ StatusOr<std::optional<BatchPosition>> Segment::Find(Offset offset, bool may_blo
       auto next = scanner.Next();
       if (!next.ok() && next.status().code() == StatusCode::kDataLoss &&
           scanner.position() == start.position && start.position > 0) {
-        fits = false;  // the index may be what is wrong
+        fits = false;  // The index entry may be wrong, and not the log file.
         break;
       }
       if (absl::IsDataLoss(next.status()) && !env::IsDeviceFailure(next.status()))

@@ -1,7 +1,7 @@
-// One segment: `.log` with its offset and time index. A piece of a Log and owned by it; no lock.
+// Represents one segment of a log, which is a `.log` file with its indexes.
 //
-// Idle it costs a few hundred bytes and no file descriptor: files are opened when they are used, and closed
-// by CloseFiles. A file that was written stays open until it is synced or handed to a flush.
+// An idle segment needs a few hundred bytes of memory and no file descriptor. Its files are opened on demand
+// and closed by CloseFiles(). A file that was written stays open until it is synced or handed to a flush.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +21,7 @@
 
 namespace dohle::storage {
 
+// The location of a batch in its segment. `position` and `size` are in bytes.
 struct BatchPosition {
   uint64_t position = 0;
   uint64_t size = 0;
@@ -29,58 +30,71 @@ struct BatchPosition {
   LeaderEpoch leader_epoch;
 };
 
+// A Segment is owned by its Log and is not thread-safe.
 class Segment {
  public:
-  // An existing one; looks at the size of the log only. `created_ms`: for rolling, if it is empty.
+  // Opens an existing segment, and reads only the size of its log file. `created_ms` is the wall time from
+  // which the segment's age is measured if its records have no timestamps.
   static StatusOr<std::unique_ptr<Segment>> Open(const SegmentPlace& place, int64_t created_ms);
-  // An empty one, over files of that name.
+  // Creates an empty segment with its files, and replaces any existing files of the same names.
   static StatusOr<std::unique_ptr<Segment>> Create(const SegmentPlace& place, int64_t created_ms);
-  // An empty one whose files aren't there yet. Before anything is written CreateFiles makes them, all or
-  // none.
+  // Returns an empty segment that has no files yet. The caller must call CreateFiles() before it writes.
   static std::unique_ptr<Segment> Begin(const SegmentPlace& place, int64_t created_ms);
+  // Creates the log file and both indexes. If one of them cannot be created, none of them remains.
   Status CreateFiles();
   bool has_files() const { return has_files_; }
 
   const SegmentPlace& place() const { return place_; }
-  void set_state(std::string_view state) { place_.state = state; }  // the files were renamed
+  // Records that the caller has renamed the files. See SegmentPlace::state.
+  void set_state(std::string_view state) { place_.state = state; }
   Offset base_offset() const { return place_.base_offset; }
   uint64_t size() const { return size_; }
-  bool CanHold(Offset offset) const {  // as an offset relative to the base
+  // Returns true if `offset` fits into a 32-bit offset relative to the base offset.
+  bool CanHold(Offset offset) const {
     const int64_t relative = offset - place_.base_offset;
     return relative >= 0 && relative <= INT32_MAX;
   }
 
-  // Writes `bytes`, the batches that `headers` describe, and indexes them. On failure the segment is as
-  // before, its file too, or is made so before the next append.
+  // Appends and indexes `bytes`, which are the batches that `headers` describe. On failure, the segment is
+  // unchanged. Any partial write is removed from the file, at the latest before the next append.
   Status Append(std::string_view bytes, std::span<const BatchHeader> headers, int32_t index_interval_bytes);
-  // Kafka's LogSegment.shouldRoll, for the append of `bytes` up to `last_offset`.
+  // The topic's limits for one segment.
   struct RollLimits {
-    int64_t segment_ms;  // without the jitter
+    int64_t segment_ms;  // The jitter is already subtracted.
     uint64_t segment_bytes;
     uint64_t index_bytes;
   };
+  // Returns true if the log must roll before it appends `bytes` that end at `last_offset`, like Kafka's
+  // LogSegment.shouldRoll.
   StatusOr<bool> ShouldRoll(const RollLimits& limits, uint64_t bytes, Offset last_offset,
                             int64_t max_timestamp_ms, int64_t now_ms);
 
-  // The batch that holds `offset`, or the first one after it. Nothing if all lie below.
+  // Returns the batch that contains `offset`, or else the first batch after it. Returns nothing if all
+  // batches end below `offset`. It rebuilds the indexes if they turn out to be wrong. If `may_block` is
+  // false, it returns kUnavailable when the headers or index entries are not cached.
   StatusOr<std::optional<BatchPosition>> Find(Offset offset, bool may_block = true);
   // Returns the position at which the batches below `offset` end. Unlike Find(), it also works if the batch
   // at `offset` is damaged.
   StatusOr<uint64_t> EndOfBatchesBelow(Offset offset, bool may_block);
-  // The last beginning of a batch at or below `position` that the index knows; 0 if none.
+  // Returns the last indexed batch position that is at most `position`, or 0 if there is none.
   StatusOr<uint64_t> LastBeginning(uint64_t position, bool may_block);
-  // One past the last batch; the base offset if there is none.
+  // Returns the offset after the last batch, or the base offset if the segment is empty.
   StatusOr<Offset> ReadNextOffset();
-  // Of the batches, with the last offset of the one that has it; {-1, base} if there is none.
+  // Returns the greatest timestamp, and the last offset of the batch that has it. Returns {-1, base offset}
+  // if no batch has a timestamp.
   StatusOr<TimestampOffset> MaxTimestamp();
-  // By which retention judges: that, or the time of the last write.
+  // Returns the timestamp that retention uses. That is the greatest timestamp, or the file's modification
+  // time if no batch has a timestamp.
   StatusOr<int64_t> LargestTimestampMs();
-  // Where a search for records at or past `timestamp_ms` begins.
+  // Returns the byte position from which to scan for the first record whose timestamp is at least
+  // `timestamp_ms` and whose offset is at least `start_offset`.
   StatusOr<uint64_t> TimestampSearchStart(int64_t timestamp_ms, Offset start_offset);
 
-  // Rolled, or closed: the time index gets its last entry, both are cut to their size.
+  // Completes the indexes when the segment is rolled or closed. It adds the final time index entry, writes
+  // both indexes, and truncates them to their used size.
   Status Seal();
-  // After the log was cut: what the indexes said of the part that is gone must not come back.
+  // Syncs both indexes. After a truncation, this prevents entries for the removed batches from reappearing
+  // after a power failure.
   Status SyncIndexes();
   // Syncs the log file and all other files of the segment that were written. Blocks.
   Status Sync();
@@ -93,26 +107,29 @@ class Segment {
   // Forgets everything that was read from the files, because they were replaced. The log file now has `size`
   // bytes.
   void Reload(uint64_t size);
-  // Writes pending index entries.
+  // Writes the buffered index entries.
   Status WriteIndexes();
-  // Removes the batch that holds `offset` and all after it; where they began, or `offset` if that is less.
+  // Removes the batch that contains `offset` and all later batches. Returns the base offset of the first
+  // removed batch, or `offset` if that is lower or nothing was removed.
   StatusOr<Offset> TruncateTo(Offset offset);
   Status EnsureIndexesLoaded();
-  // Out of the batch headers, when an entry turned out not to fit.
+  // Rebuilds both indexes from the batch headers. Blocks.
   Status RebuildIndexes();
 
   Status AddAbortedTransaction(const AbortedTransactionEntry& entry);
-  // Keeps the aborted transactions whose markers lie below `offset`.
+  // Removes the aborted transactions whose markers are at or above `offset` from the transaction index.
   Status TruncateAbortedTransactions(Offset offset);
   bool maybe_has_transaction_index() const { return maybe_transaction_index_; }
   void set_maybe_has_transaction_index(bool maybe) { maybe_transaction_index_ = maybe; }
 
-  // The log, to be written and synced, or to be read.
+  // These methods open the log file if necessary and return it. file() is for writing and syncing, whereas
+  // FileToRead() also works on a read-only file system.
   StatusOr<std::shared_ptr<env::File>> file();
   StatusOr<std::shared_ptr<env::File>> FileToRead();
   OffsetIndex& offset_index() { return offset_index_; }
   TimeIndex& time_index() { return time_index_; }
   void CloseFiles();
+  // Returns true if the log file was used since the previous call of this method.
   bool used_since_last_look() { return std::exchange(used_, false); }
 
  private:
@@ -132,12 +149,15 @@ class Segment {
   TimeIndex time_index_;
   std::shared_ptr<env::File> transaction_index_;  // Null unless it has unsynced writes.
   uint64_t size_ = 0;
-  std::optional<TimestampOffset> max_timestamp_;  // unset: not looked up yet
-  std::optional<int64_t> first_timestamp_ms_;     // of the first batch, unset: not looked up, or empty
+  std::optional<TimestampOffset> max_timestamp_;  // It is unset until it has been looked up.
+  // The maximum timestamp of the first batch. It is unset if the segment is empty or it has not been read
+  // yet.
+  std::optional<int64_t> first_timestamp_ms_;
   int64_t created_ms_;
   uint64_t bytes_since_index_entry_ = 0;
   bool maybe_transaction_index_ = true;
-  bool remains_ = false;  // of a failed append lie in the file past `size_`
+  // True if the file still contains bytes of a failed append beyond `size_`.
+  bool remains_ = false;
   bool used_ = true;
 };
 

@@ -1,5 +1,4 @@
-// The segments of a log in order of their base offsets; never empty once the log is open. And a short memory
-// of where offsets lie: who reads at the tail, and the high watermark, ask for what was just appended.
+// Defines the ordered list of a log's segments, and a cache of recently used batch positions.
 #pragma once
 
 #include <algorithm>
@@ -12,9 +11,12 @@
 
 namespace dohle::storage {
 
+// Remembers the byte positions of the last few offsets that were appended or looked up. Most fetches start
+// and end near the log end, so the cache saves them the index lookups. This class is not thread-safe.
 class RecentPositions {
  public:
-  // The batch after `offset - 1` begins (or will) at `position` of the segment.
+  // Records that the batch after `offset - 1` starts, or will start, at `position` in the segment with the
+  // base offset `segment_base`.
   void Add(Offset offset, Offset segment_base, uint64_t position) {
     if (ring_ == nullptr) ring_ = std::make_unique<Ring>();
     if ((*ring_)[(next_ + kSize - 1) % kSize].offset == offset) next_ = (next_ + kSize - 1) % kSize;
@@ -42,6 +44,8 @@ class RecentPositions {
   size_t next_ = 0;
 };
 
+// Owns the segments of a log, in the order of their base offsets. The list is never empty once the log is
+// open. This class is not thread-safe.
 class SegmentList {
  public:
   void Add(std::unique_ptr<Segment> segment) { segments_.push_back(std::move(segment)); }
@@ -51,15 +55,16 @@ class SegmentList {
   const Segment& at(size_t i) const { return *segments_[i]; }
   Segment& active() { return *segments_.back(); }
   const Segment& active() const { return *segments_.back(); }
-  // The last one whose base is at or below `offset`; the first if there is none.
+  // Returns the index of the last segment whose base offset is at most `offset`, or 0 if there is none.
   size_t IndexOf(Offset offset) const {
     const auto above = std::upper_bound(
         segments_.begin(), segments_.end(), offset,
         [](Offset o, const std::unique_ptr<Segment>& segment) { return o < segment->base_offset(); });
     return above == segments_.begin() ? 0 : static_cast<size_t>(above - segments_.begin()) - 1;
   }
-  // With which flushing and recovery begin: the one before `recovery_point`. It may have been synced while it
-  // was active, its indexes not, and the power lost after the next one was begun.
+  // Returns the index of the first segment that a flush or a recovery must process, which is the one that
+  // contains `recovery_point - 1`. Its records may have been synced while it was active, but its indexes were
+  // completed only by the roll and may not be durable.
   size_t FirstToFlush(Offset recovery_point) const {
     return IndexOf(std::max(recovery_point, Offset(1)) - 1);
   }

@@ -1,4 +1,4 @@
-// Where the files of a segment are. Cheap to keep in every index: paths are made when one is opened.
+// Locates and opens the files of a segment.
 #pragma once
 
 #include <memory>
@@ -13,26 +13,30 @@
 
 namespace dohle::storage {
 
+// The location of a segment's files. It is cheap to copy, because a path is built only when it is needed.
 struct SegmentPlace {
   env::FileSystem* file_system = nullptr;
-  const std::string* directory = nullptr;  // the log's, outlives the segment; it may be renamed
+  // The log's directory. The string must outlive the segment, and it changes if the directory is renamed.
+  const std::string* directory = nullptr;
   Offset base_offset;
-  std::string_view state;  // "", ".cleaned" or ".swap"; a literal
-  // Unset: index reads answer kUnavailable in place of waiting for the device.
+  // An additional suffix of all file names, such as "", ".cleaned" or ".swap". It must refer to a literal.
+  std::string_view state;
+  // If this is false, index reads return kUnavailable instead of waiting for the disk.
   bool may_block = true;
 
   std::string Path(std::string_view suffix) const {
     return env::JoinPath(*directory, SegmentFileName(base_offset, suffix).append(state));
   }
-  // What a file of that name held is gone.
+  // Creates the file with `suffix`, or truncates it if it exists.
   Status CreateEmptyFile(std::string_view suffix) const;
 };
 
-// A file of a segment, opened when it is used. What can't be written any more can still be read: a file
-// system may have become read-only since it was opened first.
+// One file of a segment, which is opened on demand. It can still be read after the file system has become
+// read-only. This class is not thread-safe.
 class SegmentFile {
  public:
-  // `place` and `suffix` are the same each time, but for a directory that was renamed.
+  // These methods open the file if necessary and return it. `place` and `suffix` must be the same in every
+  // call, except that the directory may have been renamed.
   StatusOr<std::shared_ptr<env::File>> ToWrite(const SegmentPlace& place, std::string_view suffix);
   StatusOr<std::shared_ptr<env::File>> ToRead(const SegmentPlace& place, std::string_view suffix);
 

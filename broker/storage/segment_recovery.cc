@@ -49,8 +49,9 @@ StatusOr<bool> SegmentRecovery::EntryFits(const OffsetPosition& entry) {
   return *next && scanner.header().last_offset() == entry.offset;
 }
 
-// How many entries from the first on ascend and lie below `trusted`. After a loss of power there may be holes
-// in what wasn't synced, so no entry is believed for the sake of a later one.
+// Returns the number of leading index entries that are ascending and below `trusted`. A power failure can
+// leave holes in the unsynced part of the file, so a valid entry does not prove that the entries before it
+// are valid.
 StatusOr<uint64_t> SegmentRecovery::AscendingEntries(Offset trusted) {
   OffsetIndex& index = segment_.offset_index_;
   DOHLE_ASSIGN_OR_RETURN(const std::string bytes, ReadEntries(index.file(), OffsetIndex::kEntryBytes));
@@ -68,7 +69,7 @@ StatusOr<uint64_t> SegmentRecovery::AscendingEntries(Offset trusted) {
   return good;
 }
 
-// The same for the time index, up to the batch that ends with `last`.
+// Does the same for the time index, up to the batch that ends at the offset `last`.
 StatusOr<uint64_t> SegmentRecovery::AscendingTimes(Offset last) {
   DOHLE_ASSIGN_OR_RETURN(const std::string bytes,
                          ReadEntries(segment_.time_index_.file(), TimeIndex::kEntryBytes));
@@ -95,7 +96,7 @@ StatusOr<std::string> SegmentRecovery::ReadEntries(IndexFile& index, size_t entr
   return bytes;
 }
 
-// The last index entry below `trusted` that fits the log; entries after it are dropped.
+// Returns the last index entry below `trusted` that matches the log file, and drops all later entries.
 StatusOr<OffsetPosition> SegmentRecovery::TrustedStart(Offset trusted) {
   const SegmentPlace& place = segment_.place_;
   OffsetIndex& index = segment_.offset_index_;
@@ -109,7 +110,7 @@ StatusOr<OffsetPosition> SegmentRecovery::TrustedStart(Offset trusted) {
     start = last;
     break;
   }
-  // Most of what goes here comes back out of the batches: the files are cut when that is known (Seal).
+  // The scan recreates most of the dropped entries, so the files are not truncated until Seal().
   index.file().Rewind(count);
   DOHLE_ASSIGN_OR_RETURN(const uint64_t time_count,
                          AscendingTimes(count == 0 ? place.base_offset - 1 : start.offset));
@@ -177,7 +178,7 @@ StatusOr<SegmentRecovery::Result> SegmentRecovery::Recover(Offset trusted, Offse
   DOHLE_RETURN_IF_ERROR(LoadOrCreateIndexes());
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, segment_.file());
   DOHLE_ASSIGN_OR_RETURN(OffsetPosition start, TrustedStart(trusted));
-  // The first batch tells where offsets stand: it must be whole itself.
+  // The first scanned batch determines the offsets of all later ones, so it must be intact itself.
   while (start.position > 0) {
     WholeBatchReader first(*file, start.position, segment_.size_);
     DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, first.Next());
@@ -263,7 +264,7 @@ Status SegmentRecovery::ReadTailState() {
   BatchScanner scanner(*file, std::min<uint64_t>(timed.position, segment_.size_), segment_.size_);
   while (true) {
     auto more = scanner.Next();
-    // An entry that a loss of power tore: the headers know better.
+    // The index entry does not point to a batch, probably because a power failure tore it.
     if (more.status().code() == StatusCode::kDataLoss && scanner.position() == timed.position)
       return RebuildIndexes();
     if (!more.ok()) return more.status();

@@ -1,5 +1,5 @@
-// Brings the `.log` of one segment and its indexes into agreement: after a crash, after a truncation, or when
-// an index is missing or wrong.
+// Makes the `.log` file and the indexes of one segment consistent. This is needed after a crash, after a
+// truncation, and when an index is missing or wrong.
 #pragma once
 
 #include <cstdint>
@@ -13,30 +13,33 @@
 
 namespace dohle::storage {
 
+// All methods block. `segment` must outlive this object.
 class SegmentRecovery {
  public:
   explicit SegmentRecovery(Segment& segment) : segment_(segment) {}
 
   struct Result {
-    Offset next_offset;
+    Offset next_offset;  // The offset after the last batch that was kept.
     uint64_t truncated_bytes = 0;
     uint64_t scanned_bytes = 0;
     std::optional<Offset> damaged_offset;  // The first damage that was skipped and not cut off.
   };
   using OnBatch = std::function<void(const BatchHeader&)>;
 
-  // Checks every batch from the last index entry below `trusted` on (what lies below was synced), cuts the
-  // log where the first one isn't whole, and completes the indexes. `on_batch` sees each whole batch checked.
+  // Checks every batch from the last index entry below the offset `trusted` onwards. Earlier batches were
+  // synced and are not read. It truncates the file at the first incomplete or invalid batch, and completes
+  // the indexes. `on_batch` may be null, and is called for each valid batch that was checked.
   //
   // The records of this segment below `synced` are known to have reached the disk. An invalid batch among
   // them is damage and not the result of a crash, so the intact batches behind it are kept.
   StatusOr<Result> Recover(Offset trusted, Offset synced, int32_t index_interval_bytes,
                            const OnBatch& on_batch);
 
-  // Writes both indexes anew out of the headers; the log stays as it is.
+  // Rebuilds both indexes from the batch headers. It does not change the log file.
   Status RebuildIndexes();
 
-  // After the indexes were cut: the largest timestamp and what the next index entry depends on.
+  // Recomputes the segment's greatest timestamp and its distance from the last index entry after a
+  // truncation.
   Status ReadTailState();
 
  private:

@@ -66,8 +66,8 @@ class SegmentRepair {
   Status Install(Log& log);
 
   // Returns true if Install() replaces the segment or rebuilds the leader epoch checkpoint. Returns false if
-  // the suspected damage was none, for example because the other replicas have the same gap. The result is
-  // final once done() returns true.
+  // the segment turned out to be intact, for example because the other replicas have the same gap. The result
+  // is final once done() returns true.
   bool changed() const { return changed_ || epochs_wrong_; }
   Offset base_offset() const { return view_.base_offset; }
   Offset end_offset() const { return view_.rules.end_offset; }

@@ -162,7 +162,7 @@ TEST_F(SegmentRepairTest, ReplicasThatAreDamagedInDifferentBatchesLoseNothing) {
   EXPECT_EQ(ReadAll(*log_), original);
 }
 
-TEST_F(SegmentRepairTest, APeerThatHasLostTheSegmentCostsNoIntactBatch) {
+TEST_F(SegmentRepairTest, KeepsIntactBatchesWhenPeerHasLostSegment) {
   std::string expected = SegmentBytes(8);
   ASSERT_TRUE(file_system_.Remove("/peer/" + SegmentFileName(Offset(8), kLogSuffix)).ok());
   peer_ = Open("/peer", kEnd, true);

@@ -1,4 +1,4 @@
-// For tests of this folder: makes record batches of format v2.
+// Builds record batches of format v2 for the storage tests.
 #pragma once
 
 #include <cstdint>
@@ -20,11 +20,11 @@ inline void AppendVarint(std::string& to, int64_t value) {
 }
 
 struct TestRecord {
-  std::string key;  // empty: null
+  std::string key;  // An empty string stands for a null key.
   std::string value;
   bool null_value = false;
   int64_t timestamp_ms = 1000;
-  int32_t offset_delta = -1;  // -1: as it comes
+  int32_t offset_delta = -1;  // With -1, the delta is the record's position in the batch.
 };
 
 struct TestBatch {
@@ -57,7 +57,7 @@ inline std::string EncodeRecords(const TestBatch& batch) {
   return bytes;
 }
 
-// `records`: encoded, compressed if the attributes say so.
+// Builds a batch from the encoded `records`, which must already be compressed if the attributes name a codec.
 inline std::string Assemble(const TestBatch& batch, std::string_view records) {
   int64_t max_timestamp = -1;
   for (const TestRecord& record : batch.records) max_timestamp = std::max(max_timestamp, record.timestamp_ms);
@@ -85,7 +85,7 @@ inline std::string Assemble(const TestBatch& batch, std::string_view records) {
 
 inline std::string Encode(const TestBatch& batch) { return Assemble(batch, EncodeRecords(batch)); }
 
-// `count` records of `bytes` bytes each, without keys.
+// Returns a batch of `count` records without keys, whose values have `bytes` bytes each.
 inline std::string SimpleBatch(int count, int64_t timestamp_ms = 1000, size_t bytes = 10, char fill = 'v') {
   TestBatch batch;
   for (int i = 0; i < count; ++i)

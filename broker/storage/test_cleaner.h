@@ -1,4 +1,5 @@
-// For tests of the cleaner: a log on a simulated disk that is filled, cleaned, lost and read again.
+// Defines the fixture for the log cleaner's tests. It keeps a log on a simulated disk, and can fill, compact,
+// crash and read it.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -82,7 +83,7 @@ class LogCleanerFixture : public ::testing::Test {
     builder.Append(now_ms_, key, std::nullopt);
     Append(*builder.Build());
   }
-  // Half a segment of another key, so that what came before ends up in an inactive one.
+  // Forces a roll, so that all records so far are in inactive segments and can be compacted.
   void Roll() { ASSERT_TRUE(log_->MaybeRoll(now_ms_, true).ok()); }
   void Flush() {
     auto plan = log_->PlanFlush();
@@ -115,7 +116,7 @@ class LogCleanerFixture : public ::testing::Test {
     ASSERT_TRUE(cleaned.ok()) << cleaned;
   }
 
-  // Every batch, in order.
+  // Returns all batches of the log in offset order.
   std::vector<std::string> Batches() {
     std::vector<std::string> batches;
     Offset offset = log_->log_start_offset();
@@ -135,7 +136,7 @@ class LogCleanerFixture : public ::testing::Test {
     }
     return batches;
   }
-  // "offset key=value", without control records.
+  // Returns every data record in the form "offset key=value".
   std::vector<std::string> Records() {
     std::vector<std::string> found;
     for (const std::string& batch : Batches()) {
@@ -150,7 +151,7 @@ class LogCleanerFixture : public ::testing::Test {
     }
     return found;
   }
-  // What a reader who applies every record ends up with.
+  // Returns the keys and values that a consumer has after it has applied every record.
   Contents Table() {
     Contents table;
     for (const std::string& batch : Batches()) {

@@ -1,4 +1,4 @@
-// For tests of this folder: time stands still.
+// Defines a clock that never advances, for the storage tests.
 #pragma once
 
 #include "lib/env/clock.h"

@@ -1,4 +1,4 @@
-// For tests of this folder: a directory that goes with the test, and logs in it.
+// Defines a temporary directory and a log fixture for the storage tests.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -35,12 +35,12 @@ inline std::string ReadSlice(const env::FileSlice& slice) {
   return bytes;
 }
 
-// One log that is opened, lost and opened again.
+// A fixture with one log, which the test can open, crash and reopen.
 class LogFixture : public ::testing::Test {
  protected:
   std::string LogPath() const { return directory_.path() + "/t-0"; }
 
-  // As if the process began: `recovery_point` is what the checkpoint says.
+  // Opens the log as a starting broker would. The two offsets stand for the values in the checkpoints.
   Status TryOpen(bool clean, int64_t recovery_point = 0, int64_t log_start_offset = 0) {
     log_.reset();
     EXPECT_TRUE(directory_.file_system().CreateDirectories(LogPath()).ok());
@@ -62,7 +62,7 @@ class LogFixture : public ::testing::Test {
     const Status opened = TryOpen(clean, recovery_point, log_start_offset);
     ASSERT_TRUE(opened.ok()) << opened;
   }
-  // A crash of the process, as the page cache survives it.
+  // Simulates a crash of the process, which preserves the page cache.
   void Crash() { Open(false, log_->recovery_point().value(), log_->log_start_offset().value()); }
   void Restart() {
     ASSERT_TRUE(log_->Close().ok());

@@ -1,6 +1,6 @@
-// `.timeindex`: from timestamps to offsets, sparse. Entries of 12 bytes: a timestamp, and the offset
-// (relative to the segment's base) of the last record of the batch that has it; no record up to that offset
-// is younger.
+// Implements the `.timeindex` file, which is a sparse map from timestamps to offsets. Each entry has 12
+// bytes. It contains a timestamp and the last offset of the batch that has this timestamp, relative to the
+// segment's base offset. No record in the segment up to that offset has a greater timestamp.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,7 @@ struct TimestampOffset {
   friend bool operator==(const TimestampOffset&, const TimestampOffset&) = default;
 };
 
+// This class is not thread-safe.
 class TimeIndex {
  public:
   static constexpr size_t kEntryBytes = 12;
@@ -25,16 +26,16 @@ class TimeIndex {
   IndexFile& file() { return file_; }
   const IndexFile& file() const { return file_; }
 
-  // All others after file().Load or Create.
+  // The following methods require that file() has been loaded or created.
   StatusOr<TimestampOffset> Entry(const SegmentPlace& place, uint64_t i);
-  // The last entry whose timestamp is at or below; {-1, base offset} if there is none.
+  // Returns the last entry whose timestamp is at most `timestamp_ms`, or {-1, base offset} if there is none.
   StatusOr<TimestampOffset> Lookup(const SegmentPlace& place, int64_t timestamp_ms);
   StatusOr<TimestampOffset> Last(const SegmentPlace& place);
   // Returns the last entry whose offset is below `offset`, or {-1, base offset} if there is none.
   StatusOr<TimestampOffset> LastBelow(const SegmentPlace& place, Offset offset);
-  // Only if it is younger than the last entry.
+  // Appends `entry` only if its timestamp is greater than that of the last entry.
   Status MaybeAppend(const SegmentPlace& place, TimestampOffset entry);
-  // Keeps the entries whose offset is below `offset`.
+  // Removes the entries whose offsets are at or above `offset`.
   Status Truncate(const SegmentPlace& place, Offset offset);
 
  private:

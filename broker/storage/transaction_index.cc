@@ -41,7 +41,7 @@ Status AppendToTransactionIndex(const SegmentPlace& place, const AbortedTransact
         file, place.file_system->Open(place.Path(kTransactionIndexSuffix), env::OpenMode::kCreate));
   }
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
-  // A cut last entry (from a full disk) is written over.
+  // If a full disk has left an incomplete last entry, it is overwritten.
   return file->WriteAt(size - size % kAbortedTransactionBytes, EncodeAbortedTransaction(entry));
 }
 

@@ -1,6 +1,9 @@
-// `.txnindex`: the aborted transactions whose marker lies in a segment. Entries of 34 bytes (KIP-98): version
-// 0, producer id, first offset, last offset (of the marker), last stable offset at that time. The file exists
-// only where there is one; it is small and read when asked for.
+// Reads and writes the `.txnindex` file, which lists the aborted transactions whose markers are in a segment
+// (KIP-98). Each entry has 34 bytes. It contains the version 0, the producer id, the transaction's first
+// offset, the offset of its marker, and the last stable offset at the time of the abort.
+//
+// The file exists only if the segment has such a transaction. It is small, so it is read on demand and not
+// cached. The functions that access it block.
 #pragma once
 
 #include <cstdint>
@@ -25,12 +28,13 @@ inline constexpr size_t kAbortedTransactionBytes = 34;
 
 std::string EncodeAbortedTransaction(const AbortedTransactionEntry& entry);
 
-// Empty if there is no file. kDataLoss for an unknown version or a cut entry.
+// Returns all entries, or none if the file does not exist. Returns kDataLoss if an entry is incomplete or has
+// an unknown version.
 StatusOr<std::vector<AbortedTransactionEntry>> ReadTransactionIndex(const SegmentPlace& place);
 // Appends `entry` through `file`, which is opened first if it is null. The caller must sync `file`.
 Status AppendToTransactionIndex(const SegmentPlace& place, const AbortedTransactionEntry& entry,
                                 std::shared_ptr<env::File>& file);
-// Keeps the entries whose marker lies below `offset`; the file goes if none is left.
+// Removes the entries whose markers are at or above `offset`, and deletes the file if no entry remains.
 Status TruncateTransactionIndex(const SegmentPlace& place, Offset offset);
 
 }  // namespace dohle::storage

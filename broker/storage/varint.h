@@ -1,4 +1,4 @@
-// Zigzag varints inside records (format v2).
+// Decodes the zigzag varints in records of format v2.
 #pragma once
 
 #include <cstdint>
@@ -6,7 +6,8 @@
 
 namespace dohle::storage {
 
-// Takes from the front of `bytes`; on failure `ok` is unset and stays so.
+// Consumes values from the front of `bytes`, which must outlive the reader. After the first malformed or
+// incomplete value, ok() returns false permanently, so the caller can check it once at the end.
 class VarintReader {
  public:
   explicit VarintReader(std::string_view bytes) : at_(bytes.data()), end_(bytes.data() + bytes.size()) {}
@@ -33,7 +34,7 @@ class VarintReader {
  private:
   template <int kMaxBytes>
   int64_t Read() {
-    // Most numbers in a record take one byte, nearly all others two.
+    // Most numbers in a record need one byte, and nearly all others need two.
     if (end_ - at_ >= 2) [[likely]] {
       const auto first = static_cast<uint8_t>(at_[0]);
       if (first < 0x80) {

@@ -1,4 +1,4 @@
-// Reads the batches of a segment file, records and all.
+// Reads the complete batches of a segment file, including their records.
 #pragma once
 
 #include <algorithm>
@@ -13,21 +13,23 @@
 
 namespace dohle::storage {
 
-// Reads whole batches one after the other, in large reads. The bytes are valid until the next call.
+// Reads batches sequentially through a large buffer. It does not check CRCs. This class is not thread-safe.
 class WholeBatchReader {
  public:
-  // Large enough for the device, small enough to be in the processor's cache when it is looked at.
+  // This size is large enough for efficient disk reads, and small enough to stay in the CPU cache.
   static constexpr size_t kReadBytes = 256 << 10;
+  // Reads the bytes [position, limit) of `file`, which must outlive the reader.
   WholeBatchReader(const env::File& file, uint64_t position, uint64_t limit, size_t read_bytes = kReadBytes)
       : file_(file), position_(position), limit_(limit), read_bytes_(read_bytes) {}
 
   uint64_t position() const { return position_; }
 
-  // Makes the reader believe a large length only if another batch or the limit follows it. Otherwise, one
+  // Makes the reader accept a large length only if another batch or the limit follows it. Otherwise, one
   // flipped bit in a length could make the reader allocate a gigabyte.
   void ConfirmLargeLengths() { confirm_large_lengths_ = true; }
 
-  // Empty: the end, or what follows is no whole batch.
+  // Returns the next batch, which is valid until the next call. Returns an empty view at the limit, or if the
+  // next bytes are not a complete and plausible batch. Blocks.
   StatusOr<std::string_view> Next() {
     DOHLE_ASSIGN_OR_RETURN(const bool header_there, Have(kBatchHeaderBytes));
     if (!header_there) return std::string_view();
@@ -49,7 +51,8 @@ class WholeBatchReader {
   }
 
  private:
-  // No produce request can be larger (socket.request.max.bytes), so no stored batch is.
+  // A larger length is treated as corruption. A stored batch cannot exceed the size of a Produce request
+  // (socket.request.max.bytes).
   static constexpr uint64_t kMaxBatchBytes = uint64_t{1} << 30;
   static constexpr size_t kLargeBatchBytes = 8 << 20;
   StatusOr<bool> Have(size_t size) {
@@ -59,7 +62,7 @@ class WholeBatchReader {
     const size_t target =
         static_cast<size_t>(std::min<uint64_t>(std::max(size, read_bytes_), limit_ - position_));
     if (target > capacity_) {
-      // Not cleared: a recovery reads gigabytes through such buffers.
+      // The buffer is not zeroed, because a recovery reads gigabytes through such buffers.
       auto larger = std::make_unique_for_overwrite<char[]>(target);
       if (filled_ > 0) std::memcpy(larger.get(), buffer_.get() + used_, filled_);
       buffer_ = std::move(larger);
