@@ -13,14 +13,15 @@ bool AwaitedBeginnings::MayCome(ProducerId producer, int64_t now_ms) {
   const auto found = std::ranges::find(awaited_, producer, &Awaited::producer);
   if (found == awaited_.end()) {
     if (awaited_.size() == kMostProducers) {
-      // Were one dropped that is still waited for, its time would begin anew whenever it comes again.
+      // An entry is not evicted before its wait is over, because the wait would restart with the producer's
+      // next retry.
       if (now_ms - awaited_.front().since_ms < kMostWaitMs) return false;
       awaited_.erase(awaited_.begin());
     }
     awaited_.push_back({producer, now_ms});
     return true;
   }
-  // Once in vain is enough: it stays until the partition forgets all of them.
+  // An entry stays after its wait is over, so that the producer does not have to wait a second time.
   return now_ms - found->since_ms < kMostWaitMs;
 }
 

@@ -1,10 +1,11 @@
-// Idempotent producers whose first batch for a partition may have been lost with its last leader, or refused
-// elsewhere, while a later one reaches the next leader. A log takes any sequence of a producer that it
-// doesn't know, as what it knew may have expired; librdkafka concludes from the later batch's success that
-// the first one was written, too, and reports records as delivered that are nowhere
-// (confluentinc/confluent-kafka-go#921). So the later batch is refused for a while, until the first has come.
+// Protects idempotent producers from losing their first batch in a leader change.
 //
-// Owned by a partition, in its lane.
+// A producer's first batch for a partition may be lost with the previous leader, or rejected by another
+// broker, while a later batch reaches the new leader. A log accepts any sequence number from an unknown
+// producer, because that producer's state may have expired. librdkafka concludes from the success of the
+// later batch that the first one was written too, and reports lost records as delivered
+// (confluentinc/confluent-kafka-go#921). The new leader therefore rejects the later batch for a limited time,
+// so that the first one can arrive.
 #pragma once
 
 #include <cstdint>
@@ -14,15 +15,18 @@
 
 namespace dohle::replica {
 
+// This class is not thread-safe. It belongs to the lane of its partition. Times are monotonic milliseconds.
 class AwaitedBeginnings {
  public:
-  // For how long a batch is waited for, from when the first one behind it came.
+  // The maximum wait for a producer's first batch, measured from the arrival of a later batch.
   static constexpr int64_t kMostWaitMs = 5000;
-  // For how long after the last leader one of its producers may still repeat what that one didn't answer.
+  // The period after a leader change in which producers may still retry requests that the previous leader did
+  // not respond to. The partition uses this class only during that period.
   static constexpr int64_t kAfterLastLeaderMs = 120'000;
 
-  // Whether a batch that comes before the one at hand, which isn't its producer's first, may still come. Only
-  // so many producers are waited for at a time; the others' batches are taken as they come.
+  // Handles a batch from an unknown producer whose sequence number is not 0. Returns true if an earlier
+  // batch may still arrive, in which case the caller should reject this one. The number of tracked producers
+  // is limited, and the result is false for producers beyond the limit.
   bool MayCome(ProducerId producer, int64_t now_ms);
 
  private:
@@ -30,7 +34,7 @@ class AwaitedBeginnings {
     ProducerId producer;
     int64_t since_ms = 0;
   };
-  std::vector<Awaited> awaited_;  // the oldest first
+  std::vector<Awaited> awaited_;  // The oldest entry comes first.
 };
 
 }  // namespace dohle::replica

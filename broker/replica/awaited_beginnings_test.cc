@@ -7,7 +7,7 @@
 namespace dohle::replica {
 namespace {
 
-TEST(AwaitedBeginningsTest, WaitsOnceAndNoLonger) {
+TEST(AwaitedBeginningsTest, WaitsOnlyOncePerProducer) {
   AwaitedBeginnings beginnings;
   EXPECT_TRUE(beginnings.MayCome(ProducerId(1), 1000));
   EXPECT_TRUE(beginnings.MayCome(ProducerId(1), 1000 + AwaitedBeginnings::kMostWaitMs - 1));
@@ -15,8 +15,8 @@ TEST(AwaitedBeginningsTest, WaitsOnceAndNoLonger) {
   EXPECT_FALSE(beginnings.MayCome(ProducerId(1), 1000 + 2 * AwaitedBeginnings::kMostWaitMs));
 }
 
-// Each comes again and again until its batch is taken: nobody's time may begin anew for the others' sake.
-TEST(AwaitedBeginningsTest, OfAnyNumberNobodyWaitsForLong) {
+// Each producer retries until its batch is accepted. Evicting a producer must not restart its wait.
+TEST(AwaitedBeginningsTest, WaitIsBoundedForAnyNumberOfProducers) {
   AwaitedBeginnings beginnings;
   std::set<int64_t> refused;
   for (int64_t id = 0; id < 3000; ++id) refused.insert(id);

@@ -15,7 +15,7 @@ using storage::LogDirectory;
 
 constexpr size_t kFewLogs = 16;
 
-// The file systems whose sync saves many others.
+// Returns the directories that have enough logs to justify a sync of their whole file system.
 std::map<const LogDirectory*, std::shared_ptr<env::WholeFileSystem>> SyncedTogether(
     const std::vector<ClosingLog>& logs) {
   std::map<const LogDirectory*, size_t> unflushed;
@@ -35,7 +35,8 @@ std::map<const LogDirectory*, std::shared_ptr<env::WholeFileSystem>> SyncedToget
 struct Work {
   std::vector<ClosingLog>& logs;
   std::map<const LogDirectory*, std::shared_ptr<env::WholeFileSystem>> together;
-  std::vector<std::optional<FlushPlan>> plans;  // of those that wait for their file system
+  // The plans of the logs that wait for the sync of their file system.
+  std::vector<std::optional<FlushPlan>> plans;
   std::atomic<size_t> next{0};
 
   void CloseOne(size_t i) {
@@ -47,7 +48,8 @@ struct Work {
     logs[i].closed = plan.status();
     if (plan.ok()) plans[i] = *std::move(plan);
   }
-  // What isn't marked stays a log that has to be recovered.
+  // Syncs the file systems. If a sync fails, its logs are reported as not closed, so the next start recovers
+  // them.
   bool SyncTogether() {
     for (const auto& [directory, whole] : together) {
       const Status synced = FlushPlan::Judge(whole->Sync());

@@ -1,6 +1,8 @@
-// Closing thousands of logs at a clean shutdown. One fsync after the other, each a commit of the file
-// system's journal, takes minutes; so where many logs of a directory have something to sync, their whole file
-// system is synced once. Where it can't be, and where only a few have something, it is done file by file.
+// Closes many logs quickly during a clean shutdown.
+//
+// Each fsync commits the file system's journal, so syncing thousands of logs one by one takes minutes. If
+// many logs in a directory need a sync, their whole file system is synced once instead. The files are synced
+// individually if only a few logs need it, or if the file system does not support this.
 #pragma once
 
 #include <memory>
@@ -15,14 +17,16 @@ namespace dohle::replica {
 
 struct ClosingLog {
   std::unique_ptr<storage::Log> log;
-  const storage::LogDirectory* directory = nullptr;  // where it lies; null: synced file by file
-  Status closed;                                     // what came of it
+  // The log directory that contains the log. If it is null, the log's files are synced individually.
+  const storage::LogDirectory* directory = nullptr;
+  Status closed;  // The result of closing this log, which CloseLogs() sets.
 };
 
-// Writes and syncs what a clean shutdown needs, with `parallel` (> 0) works of the pool. OK: everything is on
-// the disk, and the directories may be marked as cleanly shut down. Otherwise the first failure; the other
-// logs are closed all the same, and a directory where each was may be marked. `logs` lives until the task is
-// done; nothing else uses the logs.
+// Closes and syncs `logs` on `parallel` threads of `pool`. `parallel` must be positive. Returns OK if all
+// logs are durable, and otherwise the first error. A failure does not stop the other logs from being closed,
+// and the caller may mark each directory whose logs were all closed as cleanly shut down.
+//
+// `logs` must outlive the task, and no other code may use the logs while it runs.
 env::Task<Status> CloseLogs(env::BlockingPool& pool, std::vector<ClosingLog>& logs, int parallel);
 
 }  // namespace dohle::replica

@@ -35,7 +35,7 @@ class ClosingLogsTest : public testing::Test {
     EXPECT_TRUE(options.file_system->CreateDirectories(options.directory).ok());
     return storage::Log::Open(options);
   }
-  // Each with a record that no sync has seen.
+  // Returns `count` logs that each have one unsynced record.
   std::vector<ClosingLog> MakeLogs(int count) {
     std::vector<ClosingLog> logs;
     for (int i = 0; i < count; ++i) {
@@ -74,7 +74,7 @@ class ClosingLogsTest : public testing::Test {
 
 TEST_F(ClosingLogsTest, ManyAreSyncedWithTheirFileSystem) {
   std::vector<ClosingLog> logs = MakeLogs(kMany);
-  node_.disk().AddFault({.pattern = "*.log", .op = env::DiskOp::kSync});  // not one by one
+  node_.disk().AddFault({.pattern = "*.log", .op = env::DiskOp::kSync});  // Syncing a single log would fail.
   const Status closed = Close(logs);
   ASSERT_TRUE(closed.ok()) << closed;
   for (const ClosingLog& closing : logs) EXPECT_FALSE(closing.log->needs_flush());
@@ -92,7 +92,7 @@ TEST_F(ClosingLogsTest, AFewAreSyncedFileByFile) {
   ExpectAllThereAfterAPowerCut(logs);
 }
 
-TEST_F(ClosingLogsTest, WithoutAFileSystemToSyncItGoesFileByFile) {
+TEST_F(ClosingLogsTest, SyncsFileByFileWithoutDirectory) {
   std::vector<ClosingLog> logs = MakeLogs(kMany);
   for (ClosingLog& closing : logs) closing.directory = nullptr;
   const Status closed = Close(logs);
@@ -101,14 +101,14 @@ TEST_F(ClosingLogsTest, WithoutAFileSystemToSyncItGoesFileByFile) {
   ExpectAllThereAfterAPowerCut(logs);
 }
 
-TEST_F(ClosingLogsTest, WhatFailsIsNotClosedCleanly) {
+TEST_F(ClosingLogsTest, FailedSyncLeavesLogsUnflushed) {
   std::vector<ClosingLog> logs = MakeLogs(kMany);
   node_.disk().AddFault({.pattern = "/d", .op = env::DiskOp::kSync});
   EXPECT_EQ(Close(logs).code(), StatusCode::kDataLoss);
   for (const ClosingLog& closing : logs) EXPECT_TRUE(closing.log->needs_flush());
 }
 
-TEST_F(ClosingLogsTest, OneLogsFailureIsToldAndTheOthersAreClosed) {
+TEST_F(ClosingLogsTest, ReportsOneFailureAndClosesOtherLogs) {
   std::vector<ClosingLog> logs = MakeLogs(kMany);
   node_.disk().AddFault({.pattern = "/d/t-5/*", .op = env::DiskOp::kWrite});
   EXPECT_FALSE(Close(logs).ok());

@@ -18,11 +18,16 @@
 
 namespace dohle::replica {
 
-// A part of a log that should be verified. The default value stands for the whole log.
+// A request to verify `max_bytes` of the log, starting at the offset `from`. The default value stands for the
+// whole log.
 struct Suspicion {
   Offset from{0};
   uint64_t max_bytes = UINT64_MAX;
-  bool read_failed = false;  // False if a client has only repeated a fetch.
+  // True if the cause is a read of the log that failed with an error that indicates damage. It is false for
+  // weaker evidence, such as a client that keeps fetching the same offset, or a finding at startup. If the
+  // verification after a failed read finds no damage, the tracker stops expecting a repair (see
+  // DamageTracker::ExpectsRepair()).
+  bool read_failed = false;
 
   friend bool operator==(const Suspicion&, const Suspicion&) = default;
 };
@@ -54,10 +59,11 @@ class DamageTracker {
     kImpossible,  // The partition has no other replica.
   };
 
-  // Takes over what the log's loader has noticed.
+  // Records the problems that Log::Open() has noticed. Missing ranges become known damage, and suspect
+  // offsets become verification requests.
   void Load(const storage::LoadFindings& findings);
 
-  // Requests a verification.
+  // Queues a verification. The request is dropped if it is a duplicate or if the queue is full.
   void Suspect(Suspicion suspicion);
 
   // Records that a fetch at `offset` has returned `bytes`. The broker does not see the bytes that it sends,
@@ -81,14 +87,28 @@ class DamageTracker {
   // Decides how to respond to a fetch at `offset`. `has_peers` is true if the partition has other replicas.
   ReadDecision DecideRead(Offset offset, bool has_peers) const;
 
-  // Returns true if a client whose read has failed can expect a repair soon.
+  // Decides how to respond to a fetch whose read of the log has just failed. Returns true if the client
+  // should receive a retriable error because a repair is likely, and false if it should receive the read
+  // error.
+  //
+  // - If damage is known, the result is true until the repair of every range has been abandoned or has taken
+  //   longer than kMaxWithholdingMs.
+  // - If no damage is known, the result is true, because the verification that the failed read triggers will
+  //   probably find some. If such a verification finds nothing, the result becomes false, so that clients do
+  //   not retry forever.
   bool ExpectsRepair() const;
 
   // Returns true if any damage is known that has not been abandoned.
   bool HasRepairableDamage() const;
 
-  // Returns the next verification if one is due. The caller reports its end with FinishCheck().
+  // Removes and returns the oldest verification request. Returns nothing if there is none, or if the pause
+  // after the previous verification has not ended. The caller verifies the range, passes any damage to Add(),
+  // and then calls FinishCheck().
   std::optional<Suspicion> TakeSuspicion(int64_t now_ms);
+  // Records that the verification of `suspicion` ran from `started_ms` to `now_ms`. This starts a pause of
+  // nine times that duration, and of at least 500 ms, so that clients cannot keep the disk busy with
+  // verifications. If `suspicion.read_failed` is true, it also records whether any known damage explains the
+  // failed read (see ExpectsRepair()).
   void FinishCheck(const Suspicion& suspicion, int64_t started_ms, int64_t now_ms);
 
   // Returns the next damage to repair if an attempt is due. The caller reports the result with one of the
@@ -97,14 +117,21 @@ class DamageTracker {
   // Records that the segment with the offsets [base_offset, end_offset) is intact now. `changed` is false if
   // the other replicas have only confirmed its content.
   void RecordRepair(const storage::Damage& damage, Offset base_offset, Offset end_offset, bool changed);
-  // Returns true if the damage is abandoned until the broker restarts.
+  // Records a failed attempt and schedules the next one with backoff. Returns true if the repair is now
+  // abandoned until the broker restarts.
   bool RecordFailure(const storage::Damage& damage, Failure failure, int64_t now_ms);
 
-  // Returns the damage that was added since the last call.
+  // Returns the damage that was added since the last call, so that the caller can log it.
   std::vector<storage::Damage> TakeUnreported();
-  // Returns all known damage if the damage checkpoint must be rewritten.
+  // Returns the new content of the damage checkpoint file if the file is out of date, and nothing otherwise.
+  // The content is all known damage, and an empty list means that the file must be removed. An empty list is
+  // held back while verifications are queued, because they may confirm the entries in the existing file.
+  //
+  // The tracker assumes that the caller writes the result. If the write fails, the caller must call Load()
+  // with `has_damage_checkpoint` set, so that the next call returns the content again.
   std::optional<std::vector<storage::Damage>> TakeCheckpoint();
 
+  // Returns true if any damage is known, including abandoned damage.
   bool damaged() const { return !entries_.empty(); }
   // Returns true if ReplicaRepairer has anything to do, now or later.
   bool has_work() const;
@@ -115,7 +142,16 @@ class DamageTracker {
  private:
   static constexpr int64_t kNever = INT64_MIN;
 
-  enum class State : uint8_t { kWithheld, kOverdue, kAbandoned };
+  // The progress of the repair of one damaged range, which determines the response to fetches of that range.
+  enum class State : uint8_t {
+    // A repair is expected soon. Fetches receive a retriable error if the partition has other replicas.
+    kWithheld,
+    // The attempts have been unsuccessful for kMaxWithholdingMs. They continue, but fetches no longer wait
+    // for them. An unreadable range returns CORRUPT_MESSAGE, and other damage is served as it is stored.
+    kOverdue,
+    // No further attempt is made until the broker restarts. Fetches are handled as for kOverdue.
+    kAbandoned
+  };
   struct Entry {
     storage::Damage damage;
     State state = State::kWithheld;

@@ -1,4 +1,5 @@
-// Files and directories that go away after file.delete.delay.ms: who reads them may end in peace. Pure.
+// Schedules files and directories for removal after file.delete.delay.ms, so that reads in progress can
+// finish. The class only keeps the schedule and performs no I/O. It is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +12,7 @@ namespace dohle::replica {
 class DelayedRemoval {
  public:
   void Add(std::string path, int64_t due_ms) { by_time_.emplace(due_ms, std::move(path)); }
-  // What is due; it is forgotten.
+  // Removes the paths that are due at `now_ms` from the schedule, and returns them.
   std::vector<std::string> TakeDue(int64_t now_ms) {
     std::vector<std::string> due;
     const auto end = by_time_.upper_bound(now_ms);

@@ -1,5 +1,5 @@
-// A repeated batch is acknowledged no earlier than what it repeats is on the disk, where flush.messages asks
-// for that.
+// Tests that a duplicate batch is acknowledged only after the original is on the disk, if flush.messages
+// requires that.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -90,7 +90,7 @@ TEST_F(DuplicateTest, SurvivesALossOfPowerOnceItIsAcknowledged) {
   }
 }
 
-TEST_F(DuplicateTest, IsNotAcknowledgedWhenTheFlushOfTheFirstTimeFailed) {
+TEST_F(DuplicateTest, IsNotAcknowledgedWhenFlushOfOriginalFailed) {
   env::SimWorld world(1);
   env::SimNode& node = world.AddNode("node-1");
   auto partition = Lead(world, node);
@@ -102,7 +102,7 @@ TEST_F(DuplicateTest, IsNotAcknowledgedWhenTheFlushOfTheFirstTimeFailed) {
   env::Spawn(executor, Send(partition, 0, &again));
   ASSERT_TRUE(world.RunUntil([&] { return first && again; }, absl::Seconds(10)));
   EXPECT_TRUE(absl::IsDataLoss(first->status())) << first->status();
-  // The kernel forgets after a failed fsync: that the next one succeeds proves nothing.
+  // The kernel may drop the dirty pages after a failed fsync, so a later successful one proves nothing.
   EXPECT_FALSE(again->ok());
   Answer later;
   env::Spawn(executor, Send(partition, 0, &later));
@@ -110,7 +110,7 @@ TEST_F(DuplicateTest, IsNotAcknowledgedWhenTheFlushOfTheFirstTimeFailed) {
   EXPECT_TRUE(absl::IsDataLoss(later->status())) << later->status();
 }
 
-TEST_F(DuplicateTest, OfFlushedRecordsShowsNobodyUnflushedOnes) {
+TEST_F(DuplicateTest, DoesNotExposeLaterUnflushedRecords) {
   env::SimWorld world(1);
   env::SimNode& node = world.AddNode("node-1");
   auto partition = Lead(world, node);

@@ -1,6 +1,6 @@
-// For tests: a broker that leads partitions and lets followers fetch, in a simulated world. It keeps sessions
-// as KIP-227 wants them, reads real logs and does nothing else a broker does; it doesn't wait for records
-// either, but answers after TestBroker::delay.
+// Defines a fake leader for tests in the simulation. It serves Fetch and ListOffsets requests from real logs,
+// and supports fetch sessions (KIP-227). It does not wait for new records, but responds after
+// TestBroker::delay.
 #pragma once
 
 #include <map>
@@ -25,11 +25,11 @@ struct LedPartition {
   storage::Log* log = nullptr;
   LeaderEpoch leader_epoch{0};
   Offset high_watermark{0};
-  kafka::ErrorCode error = kafka::ErrorCode::kNone;  // answered to fetches in place of records
-  bool corrupt = false;                              // bytes are changed on their way
-  // What the follower asked last.
+  kafka::ErrorCode error = kafka::ErrorCode::kNone;  // If set, fetches return this error and no records.
+  bool corrupt = false;                              // If true, the records are corrupted in transit.
+  // The offset of the follower's last successful fetch.
   Offset fetched_to{-1};
-  int asked = 0;  // how often it was looked at for a fetch
+  int asked = 0;  // The number of fetches that have read this partition.
 };
 
 class FakeLeader {
@@ -45,11 +45,11 @@ class FakeLeader {
 
   kafka::client::TestBroker broker;
   std::map<TopicIdPartition, LedPartition> led;
-  kafka::FetchRequest::ReplicaState follower;  // as it names itself
+  kafka::FetchRequest::ReplicaState follower;  // The identity in the follower's last fetch.
   int full_fetches = 0;
   int fetches = 0;
-  int32_t max_wait_ms = 0;   // of the last fetch
-  bool has_sessions = true;  // false: its cache is full
+  int32_t max_wait_ms = 0;   // The value in the last fetch.
+  bool has_sessions = true;  // False simulates a full session cache.
   void ForgetSession() { session_id_ = -1; }
 
  private:

@@ -12,11 +12,11 @@ using kafka::ErrorCode;
 using kafka::FetchRequest;
 using kafka::FetchResponse;
 
-// Followers and leaders learn of a new epoch within milliseconds of each other: waiting for
-// replica.fetch.backoff.ms would be most of a failover.
+// Followers and leaders learn about a new epoch within milliseconds of each other. The first retry is
+// therefore quick, because replica.fetch.backoff.ms would dominate the duration of a failover.
 constexpr int64_t kFirstDelayMs = 10;
 constexpr int kMostDoublings = 20;
-// How long a fetch may wait at the leader while logs are being mended here.
+// The maximum wait of a fetch while logs are being truncated, so that those partitions can rejoin it soon.
 constexpr int32_t kWaitWhileMendingMs = 10;
 
 bool SameQuestion(const FetchPosition& a, const FetchPosition& b) {
@@ -38,7 +38,8 @@ bool FetchPlan::Follow(const TopicIdPartition& key, const FetchPosition& positio
   if (!is_new && entry.position.leader_epoch >= position.leader_epoch) return false;
   if (is_new) {
     ++ready_;
-    // What is named and forgotten in one request is forgotten.
+    // The leader removes a partition that a request lists both as fetched and as forgotten, so the pending
+    // removal is cancelled.
     entry.in_session = forgotten_.erase(key) > 0;
   }
   entry.position = position;
@@ -190,7 +191,7 @@ SessionVerdict FetchPlan::NoteAnswer(const FetchResponse& response) {
       return SessionVerdict::kRefused;
   }
   if (full) {
-    // 0: the leader has no room for a session; every fetch is a full one then.
+    // A session id of 0 means that the leader's session cache is full. Every fetch is then a full fetch.
     session_id_ = response.session_id;
     session_epoch_ = session_id_ == 0 ? 0 : 1;
     return SessionVerdict::kFine;
@@ -203,7 +204,7 @@ SessionVerdict FetchPlan::NoteAnswer(const FetchResponse& response) {
   return SessionVerdict::kFine;
 }
 
-// Epoch 0 with the id of a session closes that one.
+// The session id is kept, because a request with epoch 0 and that id closes the old session on the leader.
 void FetchPlan::NoteLost() { session_epoch_ = 0; }
 
 FetchVerdict FetchPlan::Judge(const TopicId& topic_id, const FetchResponse::PartitionData& data,
@@ -239,7 +240,7 @@ FetchVerdict FetchPlan::Judge(const TopicId& topic_id, const FetchResponse::Part
       Become(key, entry, State::kHeld);
       return verdict;
     case ErrorCode::kFencedLeaderEpoch:
-      // The leader knows of a later epoch: so will we.
+      // The leader has a newer epoch. This broker will receive it with the metadata and call Follow().
       verdict.kind = Kind::kFailed;
       Become(key, entry, State::kFailed);
       return verdict;

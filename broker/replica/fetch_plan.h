@@ -1,17 +1,23 @@
-// What a follower asks of one leader, and what it makes of the answers: positions, the incremental fetch
-// session (KIP-227), who waits for how long. The thinking of Kafka's fetcher thread, without the thread.
+// Decides what a follower requests from one leader and how it handles the responses. It tracks the fetch
+// position of each partition, the incremental fetch session (KIP-227) and the retry delays. This is the logic
+// of Kafka's fetcher thread without its I/O, which ReplicaFetcher performs.
 //
-//   if (auto request = plan.Next(now_ms)) { … send it … }
-//   plan.NoteAnswer(response)            or plan.NoteLost()
-//   for each partition of the response:    plan.Judge(topic_id, data, now_ms)  →  what to do with it
-//   … done …:                              plan.MoveTo(…), plan.Delay(…), plan.Fail(…)
+//   if (auto request = plan.Next(broker_epoch, now_ms)) {
+//     // Send the request. If the connection fails, call plan.NoteLost().
+//     plan.NoteAnswer(response);
+//     // Call plan.Judge() for each partition in the response, and carry out the result.
+//     // Then report the outcome with plan.MoveTo(), plan.Delay() or plan.Fail().
+//   }
 //
-// A partition is in one of four states: ready (is asked for), delayed (is asked for again after a time), held
-// (Judge found that its log has to be mended: it isn't asked for until MoveTo), failed (until Follow gives it
-// a newer leader epoch, or Forget).
+// Each partition is in one of four states:
+// - A ready partition is fetched.
+// - A delayed partition becomes ready when its delay has elapsed.
+// - A held partition must have its log truncated or reset. It is not fetched until MoveTo() or Delay() is
+//   called.
+// - A failed partition is not fetched until Follow() gives it a newer leader epoch.
 //
-// Pure: no time, no network, no log. One thread. Costs of Next grow with what has changed since the last one,
-// but for the first of a session.
+// The class uses no clock, network or log, and is not thread-safe. Times are monotonic milliseconds. Except
+// for the first request of a session, the cost of Next() depends only on the number of changed partitions.
 #pragma once
 
 #include <cstdint>
@@ -42,99 +48,118 @@ struct TopicIdPartition {
 };
 
 struct FetchPlanOptions {
-  NodeId node_id = kNoNode;               // this broker
+  NodeId node_id = kNoNode;               // The id of this broker.
   int32_t partition_max_bytes = 1 << 20;  // replica.fetch.max.bytes
   int32_t response_max_bytes = 10 << 20;  // replica.fetch.response.max.bytes
   int32_t min_bytes = 1;                  // replica.fetch.min.bytes
   int32_t max_wait_ms = 500;              // replica.fetch.wait.max.ms
-  int32_t backoff_ms = 1000;              // replica.fetch.backoff.ms: the longest delay
+  int32_t backoff_ms = 1000;              // replica.fetch.backoff.ms, which is the longest retry delay.
 };
 
-// What the answer asks for in one partition.
+// The action that the fetcher must take for one partition of a response.
 struct FetchVerdict {
   enum class Kind : uint8_t {
-    kNothing,      // the partition has moved on since it was asked for, or was delayed: see `error`
-    kAppend,       // what is in the answer, be it only a high watermark; then MoveTo
-    kTruncate,     // to the diverging epoch; held
-    kFindOffsets,  // it is out of range: ask for the leader's first and last offset; held
-    kFailed,       // fetches no more in this leader epoch
+    // No action is needed. The partition has changed since the request, or it was delayed because of `error`.
+    kNothing,
+    // Append the records and take over the high watermark, even if there are no records. Then call MoveTo().
+    kAppend,
+    // Truncate the log to `diverging_epoch`. The partition is now held.
+    kTruncate,
+    // The offset is out of range, so request the leader's log start and end offsets. The partition is now
+    // held.
+    kFindOffsets,
+    // The leader epoch is fenced. The partition is not fetched again in this epoch.
+    kFailed,
   };
   Kind kind = Kind::kNothing;
-  LeaderEpoch leader_epoch = kNoLeaderEpoch;  // under which it was asked for
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;  // The leader epoch in the request.
   kafka::ErrorCode error = kafka::ErrorCode::kNone;
   storage::EpochEnd diverging_epoch;
-  int out_of_range = 0;  // how often in a row the leader has answered so, this time included
+  int out_of_range = 0;  // The number of consecutive OFFSET_OUT_OF_RANGE errors, including this one.
 };
 
-// How long until the next fetch may leave after an answer: none, or the back-off of a connection that failed.
+// The state of the fetch session after a response.
 enum class SessionVerdict : uint8_t {
+  // The response is valid, and the caller should process its partitions.
   kFine,
-  kNewSession,  // the answer has nothing in it; ask again at once, in a new session
-  kRefused,     // likewise, but not at once: see the error code
+  // The response must be ignored. The caller should fetch again immediately, which starts a new session.
+  kNewSession,
+  // The response has a top-level error and must be ignored. The caller should back off before it fetches
+  // again.
+  kRefused,
 };
 
 class FetchPlan {
  public:
   explicit FetchPlan(FetchPlanOptions options) : options_(options) {}
 
-  // Fetches the partition from now on, from `position`. Known in this leader epoch or a later one: nothing
-  // changes. True if it is new.
+  // Starts fetching the partition at `position`, and returns true. Does nothing and returns false if the
+  // partition is already known with the same or a newer leader epoch.
   bool Follow(const TopicIdPartition& key, const FetchPosition& position);
+  // Stops fetching the partition.
   void Forget(const TopicIdPartition& key);
 
-  // Whether Next would have something to ask for.
+  // Returns true if Next() would return a request.
   bool AnyReady(int64_t now_ms);
-  // The next request; nothing if no partition is ready. To be sent, answered or lost before the next Next.
+  // Returns the next request, or nothing if no partition is ready. The caller must report its outcome with
+  // NoteAnswer() or NoteLost() before it calls Next() again.
   std::optional<kafka::FetchRequest> Next(BrokerEpoch broker_epoch, int64_t now_ms);
-  // When a delayed partition becomes ready; nothing if there is none.
+  // Returns the time at which the next delayed partition becomes ready, or nothing if none is delayed.
   std::optional<int64_t> next_due_ms() const;
 
+  // Updates the fetch session from the top-level fields of `response`.
   SessionVerdict NoteAnswer(const kafka::FetchResponse& response);
-  // There will be no answer: the connection is gone.
+  // Records that the connection was lost, so that the next request starts a new session.
   void NoteLost();
 
+  // Decides how to handle one partition of the response, and updates the partition's state.
   FetchVerdict Judge(const TopicId& topic_id, const kafka::FetchResponse::PartitionData& data,
                      int64_t now_ms);
 
-  // The log goes on at `position`: ready again. Each of the three does nothing if the partition has left or
-  // is in another leader epoch by now.
+  // Sets the fetch position and makes the partition ready. `leader_high_watermark` is kNoOffset after a
+  // truncation. Any other value counts as a successful fetch and resets the backoff.
+  //
+  // This method, Delay(), DelayUntil() and Fail() do nothing if the partition has been removed or has a
+  // different leader epoch by now.
   void MoveTo(const TopicIdPartition& key, const FetchPosition& position, Offset leader_high_watermark);
-  // Something failed that may pass: tried again soon, later the more often it fails.
+  // Delays the partition after a temporary failure, with exponential backoff.
   void Delay(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t now_ms);
-  // At least until `until_ms`, for a quota. Not counted as a failure.
+  // Delays a ready partition until `until_ms` to enforce a quota. This does not count as a failure.
   void DelayUntil(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t until_ms);
   // Makes all delayed partitions ready, because the quota that delayed them has changed.
   void EndDelays() { WakeDelayed(INT64_MAX); }
+  // Stops fetching the partition for the rest of this leader epoch.
   void Fail(const TopicIdPartition& key, LeaderEpoch leader_epoch);
 
-  // How often in a row it was delayed or held without an append in between.
+  // Returns how often the partition was held or delayed by a failure since its last successful fetch.
   int attempts(const TopicIdPartition& key) const;
-  // Null if it isn't followed here.
+  // Returns the partition's fetch position, or null if the partition is unknown.
   const FetchPosition* Position(const TopicIdPartition& key) const;
   bool empty() const { return entries_.empty(); }
   size_t size() const { return entries_.size(); }
   size_t failed() const { return failed_; }
-  // Of the partition that is the furthest behind its leader's high watermark; 0 without any.
+  // Returns the largest lag() of all partitions, or 0 if none is known.
   int64_t max_lag() const;
-  // Behind the leader's high watermark; -1: not known yet.
+  // Returns the number of offsets by which the partition is behind the leader's high watermark, or -1 if that
+  // is not known yet.
   int64_t lag(const TopicIdPartition& key) const;
 
  private:
   enum class State : uint8_t { kReady, kDelayed, kHeld, kFailed };
   struct Entry {
     FetchPosition position;
-    FetchPosition asked;  // what the session knows, if in_session
+    FetchPosition asked;  // The position that the leader's session has. It is valid if `in_session` is true.
     Offset leader_high_watermark{-1};
-    int64_t due_ms = 0;  // if delayed
+    int64_t due_ms = 0;  // The end of the delay, if the state is kDelayed.
     int attempts = 0;
-    int out_of_range = 0;  // how many of them
+    int out_of_range = 0;  // The number of attempts that failed with OFFSET_OUT_OF_RANGE.
     State state = State::kReady;
     bool in_session = false;
-    bool changed = false;  // is in changed_
+    bool changed = false;  // True if the partition is in `changed_`.
   };
   using Entries = std::map<TopicIdPartition, Entry>;
 
-  // Null unless it is there in that epoch.
+  // Returns the partition's entry, or null if it is unknown or has another leader epoch.
   Entry* Find(const TopicIdPartition& key, LeaderEpoch leader_epoch);
   void Become(const TopicIdPartition& key, Entry& entry, State state);
   void NoteChange(const TopicIdPartition& key, Entry& entry);
@@ -148,12 +173,13 @@ class FetchPlan {
   FetchPlanOptions options_;
   Entries entries_;
   size_t ready_ = 0, held_ = 0, failed_ = 0;
-  std::vector<TopicIdPartition> changed_;  // may differ from what the session knows
-  std::set<TopicIdPartition> forgotten_;   // the session knows them still
+  std::vector<TopicIdPartition> changed_;  // The partitions that may differ from the leader's session.
+  std::set<TopicIdPartition> forgotten_;   // The removed partitions that are still in the leader's session.
   std::set<std::pair<int64_t, TopicIdPartition>> delayed_;
   int32_t session_id_ = 0;
-  int32_t session_epoch_ = 0;  // 0: the next fetch begins a session
-  // Without a session the leader fills in the order of the request: who had its turn comes last.
+  int32_t session_epoch_ = 0;  // If this is 0, the next fetch starts a new session.
+  // The last partition that received records. The leader fills a response in the order of the request, so a
+  // full fetch lists this partition last to prevent starvation.
   TopicIdPartition last_served_;
 };
 

@@ -31,7 +31,8 @@ FetchPosition At(int64_t offset, int32_t leader_epoch = 3, int32_t last_epoch = 
   return position;
 }
 
-// "7:0@100 1@5 -7:2": what is asked for, by the last digit of the topic id, and what is forgotten.
+// Formats the fetched and the forgotten partitions as "7:0@100 7:1@5 -7:2 ". The first number is the last
+// byte of the topic id.
 std::string Show(const std::optional<FetchRequest>& request) {
   if (!request) return "nothing";
   std::string text;
@@ -65,7 +66,7 @@ class FetchPlanTest : public testing::Test {
     return options;
   }
   std::optional<FetchRequest> Next() { return plan_.Next(kBrokerEpoch, now_ms_); }
-  // Nothing new: the leader only waited.
+  // Delivers a response without partitions.
   SessionVerdict Answer(ErrorCode error = ErrorCode::kNone, int32_t session = kSession) {
     FetchResponse response;
     response.error_code = static_cast<int16_t>(error);
@@ -86,7 +87,7 @@ class FetchPlanTest : public testing::Test {
   int64_t now_ms_ = 1'000'000;
 };
 
-TEST_F(FetchPlanTest, AsksAsAReplicaOfItsEpoch) {
+TEST_F(FetchPlanTest, RequestContainsReplicaStateAndPosition) {
   EXPECT_EQ(Show(Next()), "nothing");
   FetchPosition position = At(100);
   position.log_start_offset = Offset(40);
@@ -108,7 +109,7 @@ TEST_F(FetchPlanTest, AsksAsAReplicaOfItsEpoch) {
   EXPECT_EQ(partition.partition_max_bytes, 1 << 20);
 }
 
-TEST_F(FetchPlanTest, ASessionSaysOnlyWhatHasChanged) {
+TEST_F(FetchPlanTest, IncrementalFetchListsOnlyChangedPartitions) {
   for (int i = 0; i < 3; ++i) plan_.Follow(Key(i), At(100));
   plan_.Follow(Key(0, kOther), At(7));
   EXPECT_EQ(Fetch(), "7:0@100 7:1@100 7:2@100 8:0@7 ");
@@ -126,7 +127,7 @@ TEST_F(FetchPlanTest, ASessionSaysOnlyWhatHasChanged) {
   EXPECT_EQ(request->session_epoch, 4);
 }
 
-TEST_F(FetchPlanTest, WhatLeavesAndComesBackIsNamedAndNotForgotten) {
+TEST_F(FetchPlanTest, ReaddedPartitionIsNotListedAsForgotten) {
   plan_.Follow(Key(0), At(100));
   plan_.Follow(Key(1), At(100));
   EXPECT_EQ(Fetch(), "7:0@100 7:1@100 ");
@@ -146,7 +147,7 @@ TEST_F(FetchPlanTest, OnlyANewerLeaderEpochChangesThePosition) {
   EXPECT_EQ(Fetch(), "");
 }
 
-TEST_F(FetchPlanTest, SessionsThatAreGoneBeginAnew) {
+TEST_F(FetchPlanTest, StartsNewSessionAfterSessionError) {
   struct Case {
     ErrorCode error;
     int32_t session;
@@ -170,12 +171,12 @@ TEST_F(FetchPlanTest, SessionsThatAreGoneBeginAnew) {
     EXPECT_EQ(Show(request), "7:0@100 ");
     EXPECT_EQ(request->session_id, c.next_id);
     EXPECT_EQ(request->session_epoch, 0);
-    // One that can't even begin must not be tried without a pause.
+    // If even the first request of a session fails, the retry must back off.
     EXPECT_NE(Answer(ErrorCode::kInvalidFetchSessionEpoch, 0), SessionVerdict::kNewSession);
   }
 }
 
-TEST_F(FetchPlanTest, ALostAnswerEndsTheSession) {
+TEST_F(FetchPlanTest, LostResponseEndsSession) {
   plan_.Follow(Key(0), At(100));
   plan_.Follow(Key(1), At(100));
   Fetch();
@@ -188,7 +189,7 @@ TEST_F(FetchPlanTest, ALostAnswerEndsTheSession) {
   EXPECT_EQ(request->session_epoch, 0);
 }
 
-TEST_F(FetchPlanTest, WithoutSessionsEverybodyHasHisTurn) {
+TEST_F(FetchPlanTest, RotatesPartitionsWithoutSession) {
   for (int i = 0; i < 3; ++i) plan_.Follow(Key(i), At(100));
   EXPECT_EQ(Show(Next()), "7:0@100 7:1@100 7:2@100 ");
   Answer(ErrorCode::kNone, 0);
@@ -201,12 +202,12 @@ TEST_F(FetchPlanTest, WithoutSessionsEverybodyHasHisTurn) {
   EXPECT_EQ(request->session_epoch, 0);
 }
 
-TEST_F(FetchPlanTest, EveryErrorHasItsConsequence) {
+TEST_F(FetchPlanTest, HandlesEachPartitionError) {
   struct Case {
     ErrorCode error;
     Kind kind;
-    std::string next;   // at once
-    std::string later;  // when delays are over
+    std::string next;   // The request that follows immediately.
+    std::string later;  // The request after all delays have elapsed.
     size_t failed = 0;
   };
   for (const Case& c : {
@@ -234,14 +235,14 @@ TEST_F(FetchPlanTest, EveryErrorHasItsConsequence) {
     EXPECT_EQ(Fetch(), c.next);
     now_ms_ += 1000;
     EXPECT_EQ(Fetch(), c.later);
-    // Whatever it was: a newer leader epoch is a new beginning.
+    // A newer leader epoch resets the partition after any error.
     plan_.Follow(Key(0), At(60, 4));
     EXPECT_EQ(Fetch(), "7:0@60 ");
     EXPECT_EQ(plan_.failed(), 0U);
   }
 }
 
-TEST_F(FetchPlanTest, ADivergingLogIsHeldUntilItIsMended) {
+TEST_F(FetchPlanTest, HoldsDivergingPartitionUntilItIsTruncated) {
   plan_.Follow(Key(0), At(100));
   plan_.Follow(Key(1), At(100));
   Fetch();
@@ -252,20 +253,20 @@ TEST_F(FetchPlanTest, ADivergingLogIsHeldUntilItIsMended) {
   EXPECT_EQ(verdict.diverging_epoch, (storage::EpochEnd{LeaderEpoch(1), Offset(80)}));
   const auto meanwhile = Next();
   EXPECT_EQ(Show(meanwhile), "-7:0 ");
-  EXPECT_EQ(meanwhile->max_wait_ms, 10);  // it joins soon
+  EXPECT_EQ(meanwhile->max_wait_ms, 10);  // The held partition will rejoin soon.
   Answer();
   plan_.MoveTo(Key(0), At(80, 3, 1), kNoOffset);
   const auto next = Next();
   EXPECT_EQ(Show(next), "7:0@80 ");
   EXPECT_EQ(next->max_wait_ms, 500);
   EXPECT_EQ(next->topics.at(0).partitions.at(0).last_fetched_epoch, 1);
-  // An epoch that the leader doesn't know at all.
+  // The leader does not know the follower's epoch at all.
   Answer();
   data.diverging_epoch = {-1, 0};
   EXPECT_EQ(plan_.Judge(kTopic, data, now_ms_).kind, Kind::kTruncate);
 }
 
-TEST_F(FetchPlanTest, AnswersToWhatHasChangedSinceAreLeftAlone) {
+TEST_F(FetchPlanTest, IgnoresResponsesForChangedPartitions) {
   for (int i = 0; i < 5; ++i) plan_.Follow(Key(i), At(100));
   Next();
   plan_.Follow(Key(0), At(100, 4));
@@ -297,7 +298,7 @@ TEST_F(FetchPlanTest, DelaysGrowUpToTheBackOff) {
   EXPECT_EQ(plan_.attempts(Key(0)), 0);
 }
 
-TEST_F(FetchPlanTest, AQuotaDelaysWithoutCounting) {
+TEST_F(FetchPlanTest, QuotaDelayDoesNotCountAsFailure) {
   plan_.Follow(Key(0), At(100));
   plan_.Follow(Key(1), At(100));
   Fetch();
@@ -319,7 +320,7 @@ TEST_F(FetchPlanTest, AChangedQuotaEndsTheDelay) {
   EXPECT_TRUE(plan_.AnyReady(now_ms_));
 }
 
-TEST_F(FetchPlanTest, CostsOfAFetchGrowWithWhatChanges) {
+TEST_F(FetchPlanTest, CostOfFetchDependsOnlyOnChangedPartitions) {
   constexpr int kPartitions = 20000;
   for (int i = 0; i < kPartitions; ++i) plan_.Follow(Key(i), At(100));
   Fetch();

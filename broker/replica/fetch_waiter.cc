@@ -24,7 +24,8 @@ bool SessionListener::Begin(std::shared_ptr<FetchWaiter> waiter, int64_t now_ms)
 void SessionListener::AddReadable(int64_t bytes) {
   const auto waiter = waiter_.load();
   if (waiter != nullptr && !waiter->over()) return waiter->AddReadable(bytes);
-  // A follower comes back, and keeps thousands of partitions at rest.
+  // A follower's listener never expires, because the follower will return and would have to register with
+  // thousands of idle partitions again.
   if (follower_ == kNoNode && told_in_vain_.load() < kMostInVain) ++told_in_vain_;
 }
 

@@ -1,7 +1,7 @@
-// Who is told of what becomes readable in a partition: one long poll, or a fetch session from one fetch to
-// the next.
+// Notifies waiting fetches when records become readable in a partition. A listener is either a single long
+// poll or a fetch session, which stays registered between its fetches.
 //
-// Shared between requests and partitions (which hold them weakly). Any thread.
+// Requests own the listeners, and partitions hold weak references to them. Listeners are thread-safe.
 #pragma once
 
 #include <atomic>
@@ -17,33 +17,34 @@
 
 namespace dohle::replica {
 
-// A follower that has been told all that there is, and waits for more.
+// Identifies a follower that keeps fetching through a session, even for partitions that its requests no
+// longer list because nothing has changed in them.
 struct AskingFollower {
   NodeId id = kNoNode;
   BrokerEpoch broker_epoch{-1};
-  int64_t since_ms = 0;  // monotonic
+  int64_t since_ms = 0;  // The monotonic time of the follower's latest fetch.
 };
 
 class FetchListener {
  public:
   virtual ~FetchListener() = default;
-  // More became readable in a partition that it listens to.
+  // Reports that `bytes` more have become readable in one of the listener's partitions.
   virtual void AddReadable(int64_t bytes) = 0;
-  // Something changed that the request must see at once (leadership, deletion, an error).
+  // Reports a change that the request must see immediately, such as a new leader, a deletion or an error.
   virtual void Wake() = 0;
-  // It needs to hear nothing any more.
+  // Returns true if the listener needs no more notifications, so that partitions may drop it.
   virtual bool over() const = 0;
-  // It comes back with the next fetch, and may listen already.
+  // Returns true if the listener is reused for later fetches, so that it may already be registered.
   virtual bool stays() const { return false; }
-  // Nothing: a consumer, or a single request, of which it isn't known who asks.
+  // Returns the follower that owns this listener. Returns nothing for a consumer or for a single long poll.
   virtual std::optional<AskingFollower> asking() const { return std::nullopt; }
 };
 
-// One long poll: waits until the partitions that it watches have together become readable by a number of
-// bytes.
+// A single long poll, which waits until a number of bytes have become readable in all its partitions
+// together.
 class FetchWaiter : public FetchListener {
  public:
-  // `bytes_missing` > 0: what must still become readable.
+  // `bytes_missing` is the number of bytes to wait for. It must be positive.
   explicit FetchWaiter(int64_t bytes_missing)
       : bytes_missing_(bytes_missing), woken_(std::make_shared<env::OneShot<bool>>()) {}
 
@@ -54,7 +55,7 @@ class FetchWaiter : public FetchListener {
   bool over() const override { return woken(); }
   bool woken() const { return woken_->settled(); }
 
-  // Waits, once.
+  // Waits until the waiter is woken or `timeout` has elapsed. It may be called only once.
   env::Task<void> WaitFor(absl::Duration timeout) { co_await woken_->WaitFor(timeout); }
 
  private:
@@ -62,16 +63,18 @@ class FetchWaiter : public FetchListener {
   const std::shared_ptr<env::OneShot<bool>> woken_;
 };
 
-// A fetch session. Partitions in which nothing happens needn't be asked with each of its fetches: they know
-// it from one to the next.
+// The listener of a fetch session. It stays registered with its partitions and forwards their notifications
+// to the current fetch, so that a fetch does not have to visit idle partitions.
 class SessionListener : public FetchListener {
  public:
-  // `follower`: kNoNode is a consumer.
+  // `follower` is kNoNode for a consumer.
   explicit SessionListener(NodeId follower = kNoNode, BrokerEpoch broker_epoch = BrokerEpoch(-1))
       : follower_(follower), broker_epoch_(broker_epoch) {}
 
-  // The next fetch. Whoever looks for what has changed after this call misses nothing: it is seen, or
-  // `waiter` is told. `waiter` may be null. False: it is over, another one has to listen everywhere.
+  // Starts the next fetch, whose `waiter` receives all later notifications. `waiter` may be null. If the
+  // caller checks its partitions after this call, it misses no change, because it either sees the change or
+  // is notified. Returns false if over() is true. The caller must then register a new listener with all
+  // partitions.
   [[nodiscard]] bool Begin(std::shared_ptr<FetchWaiter> waiter, int64_t now_ms);
   BrokerEpoch broker_epoch() const { return broker_epoch_; }
 
@@ -79,7 +82,8 @@ class SessionListener : public FetchListener {
   void Wake() override {
     if (const auto waiter = waiter_.load()) waiter->Wake();
   }
-  // A consumer that has died, most likely: its session may stay for hours, and every append would tell it.
+  // Returns true if a consumer has received very many notifications without fetching, which means that it has
+  // probably died. Its session may stay for hours, and every append would otherwise notify it.
   bool over() const override { return told_in_vain_.load() >= kMostInVain; }
   bool stays() const override { return true; }
   std::optional<AskingFollower> asking() const override {
@@ -93,24 +97,29 @@ class SessionListener : public FetchListener {
   const NodeId follower_;
   const BrokerEpoch broker_epoch_;
   std::atomic<int64_t> asked_ms_{0};
-  std::atomic<int> told_in_vain_{0};  // since the last fetch; once it is over it stays so
+  // The number of notifications since the last fetch that found no waiter. It is never reset once it has
+  // reached kMostInVain.
+  std::atomic<int> told_in_vain_{0};
   std::atomic<std::shared_ptr<FetchWaiter>> waiter_;
 };
 
-// Those that listen to one partition. Belongs to the partition's lane.
+// The listeners of one partition. This class is not thread-safe. It belongs to the partition's lane.
 class FetchListeners {
  public:
   void Add(const std::shared_ptr<FetchListener>& listener);
   void Remove(const std::shared_ptr<FetchListener>& listener);
-  // Those that still listen, to be told after the lane has been left.
+  // Returns the listeners that are still active. The caller notifies them after it has left the lane.
   std::vector<std::shared_ptr<FetchListener>> Live();
-  size_t size() const { return listeners_.size(); }  // those that are over included
+  // Returns the number of entries, including finished listeners that have not been pruned yet.
+  size_t size() const { return listeners_.size(); }
 
  private:
   void Prune();
 
   std::vector<std::weak_ptr<FetchListener>> listeners_;
-  size_t prune_at_ = 8;  // doubles with the number of live ones, so that pruning costs nothing on average
+  // The size at which Add() prunes the list. It is twice the number of active listeners, so that pruning
+  // takes amortized constant time.
+  size_t prune_at_ = 8;
 };
 
 }  // namespace dohle::replica

@@ -13,25 +13,25 @@ TEST(FetchWaiterTest, WakesWhenEnoughHasBecomeReadable) {
   EXPECT_TRUE(waiter.woken());
 }
 
-TEST(FetchWaiterTest, WakesAtOnceWhenToldTo) {
+TEST(FetchWaiterTest, WakeEndsWaitImmediately) {
   FetchWaiter waiter(100);
   waiter.Wake();
   EXPECT_TRUE(waiter.woken());
 }
 
-TEST(FetchListenersTest, KeepsOnlyWhoStillWaits) {
+TEST(FetchListenersTest, KeepsOnlyActiveListeners) {
   FetchListeners listeners;
   auto waiting = std::make_shared<FetchWaiter>(1);
   auto woken = std::make_shared<FetchWaiter>(1);
   listeners.Add(waiting);
   listeners.Add(woken);
-  listeners.Add(std::make_shared<FetchWaiter>(1));  // gone at once
+  listeners.Add(std::make_shared<FetchWaiter>(1));  // This one is destroyed immediately.
   woken->Wake();
   EXPECT_EQ(listeners.Live(), std::vector<std::shared_ptr<FetchListener>>{waiting});
 }
 
-// A consumer that polls an idle partition for days leaves nothing behind.
-TEST(FetchListenersTest, DoesNotGrowWithPollsThatAreOver) {
+// A consumer that polls an idle partition for days must not leak listeners.
+TEST(FetchListenersTest, DoesNotGrowWithFinishedPolls) {
   FetchListeners listeners;
   std::vector<std::shared_ptr<FetchListener>> live;
   for (int i = 0; i < 3; ++i) {
@@ -45,18 +45,18 @@ TEST(FetchListenersTest, DoesNotGrowWithPollsThatAreOver) {
   EXPECT_EQ(listeners.Live(), live);
 }
 
-TEST(FetchListenersTest, ASessionListensOnce) {
+TEST(FetchListenersTest, RegistersSessionOnlyOnce) {
   FetchListeners listeners;
   const auto session = std::make_shared<SessionListener>(NodeId(2), BrokerEpoch(7));
   listeners.Add(session);
-  listeners.Add(std::make_shared<FetchWaiter>(1));  // gone at once
+  listeners.Add(std::make_shared<FetchWaiter>(1));  // This one is destroyed immediately.
   listeners.Add(session);
   EXPECT_EQ(listeners.Live(), std::vector<std::shared_ptr<FetchListener>>{session});
 }
 
-TEST(SessionListenerTest, HandsOnToTheFetchThatWaits) {
+TEST(SessionListenerTest, ForwardsNotificationsToCurrentFetch) {
   SessionListener session(NodeId(2), BrokerEpoch(7));
-  session.AddReadable(1);  // nobody waits yet
+  session.AddReadable(1);  // No fetch is waiting yet.
   const auto first = std::make_shared<FetchWaiter>(1);
   ASSERT_TRUE(session.Begin(first, 100));
   const auto second = std::make_shared<FetchWaiter>(1);
@@ -69,7 +69,7 @@ TEST(SessionListenerTest, HandsOnToTheFetchThatWaits) {
   EXPECT_FALSE(SessionListener().asking()) << "a consumer's";
 }
 
-TEST(SessionListenerTest, AConsumersIsOverWhenNobodyFetchesForLong) {
+TEST(SessionListenerTest, ConsumerListenerExpiresWithoutFetches) {
   SessionListener consumer;
   SessionListener follower(NodeId(2), BrokerEpoch(7));
   for (int i = 0; i < 9'999; ++i) consumer.AddReadable(1);

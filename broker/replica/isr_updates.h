@@ -1,7 +1,8 @@
-// How a partition's leader asks the controller for another ISR (AlterPartition: KIP-497, KIP-841, KIP-903).
-// The server implements it over the channel to the active controller; tests by a fake.
+// Defines the interface through which a partition's leader asks the controller to change the ISR
+// (AlterPartition; KIP-497, KIP-841, KIP-903). The server implements it with its channel to the active
+// controller, and tests use a fake.
 //
-// Any executor, from outside of every lane.
+// It may be called from any executor, but not from within a lane.
 #pragma once
 
 #include <vector>
@@ -15,7 +16,7 @@ namespace dohle::replica {
 
 struct IsrMember {
   NodeId id;
-  BrokerEpoch epoch{-1};  // under which it fetches; -1: not known
+  BrokerEpoch epoch{-1};  // The broker epoch in the replica's last fetch, or -1 if it is unknown.
 };
 
 struct IsrProposal {
@@ -23,11 +24,11 @@ struct IsrProposal {
   TopicId topic_id;
   LeaderEpoch leader_epoch;
   PartitionEpoch partition_epoch{0};
-  std::vector<IsrMember> in_sync_replicas;  // the leader among them
-  bool recovered = true;                    // leader recovery state (KIP-704)
+  std::vector<IsrMember> in_sync_replicas;  // The new ISR. It omits the leader only in a handover.
+  bool recovered = true;                    // The leader recovery state (KIP-704).
 };
 
-// What the controller made of it. With kNone the rest is the partition's new state.
+// The controller's response. If `error` is kNone, the other fields are the partition's new state.
 struct IsrVerdict {
   kafka::ErrorCode error = kafka::ErrorCode::kNone;
   NodeId leader = kNoNode;
@@ -40,9 +41,9 @@ struct IsrVerdict {
 class IsrUpdates {
  public:
   virtual ~IsrUpdates() = default;
-  // Waits for the controller's answer, for as long as it takes: it tries again whatever may pass (no
-  // controller, NOT_CONTROLLER, a lost connection). Many proposals travel in one request. kCancelled:
-  // stopped.
+  // Sends `proposal` and waits for the controller's response without a timeout. It retries after temporary
+  // failures, such as a missing controller, NOT_CONTROLLER or a lost connection. Several proposals may share
+  // one request. Returns kCancelled if the broker is stopping.
   virtual env::Task<StatusOr<IsrVerdict>> Propose(IsrProposal proposal) = 0;
 };
 

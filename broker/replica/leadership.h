@@ -1,4 +1,4 @@
-// Who leads a partition, as its replicas learn it.
+// Describes the leader and the replicas of a partition.
 #pragma once
 
 #include <algorithm>
@@ -13,31 +13,38 @@ inline bool Contains(const std::vector<NodeId>& ids, NodeId id) {
   return std::find(ids.begin(), ids.end(), id) != ids.end();
 }
 
-// What the metadata says of the partition.
+// The state of a partition according to the cluster metadata.
 struct Leadership {
   NodeId leader = kNoNode;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   PartitionEpoch partition_epoch{0};
   std::vector<NodeId> in_sync_replicas;
-  std::vector<NodeId> replicas;  // all, in the order of preference; empty: the ISR
+  // All replicas in order of preference. If empty, they are the same as the ISR.
+  std::vector<NodeId> replicas;
   std::vector<NodeId> adding_replicas;
   std::vector<NodeId> removing_replicas;
-  bool recovered = true;  // KIP-704
+  bool recovered = true;  // The leader recovery state (KIP-704).
 
   bool reassigning() const { return !adding_replicas.empty() || !removing_replicas.empty(); }
 };
 
-// What a Leadership came to for the replica here.
+// The effect that a new Leadership had on the local replica.
 struct LeadershipChange {
   enum class Kind : uint8_t {
-    kNothing,   // nothing for who fetches: other ISR, other replicas, or older than what is known
-    kLeader,    // leads from now on, in a new epoch
-    kFollower,  // follows `leader` in a new epoch; kNoNode: nobody, until there is a leader
+    // The leader epoch is unchanged, so the fetchers are not affected. The update changed only the ISR or the
+    // replicas, or it was stale.
+    kNothing,
+    // This broker is the leader in a new epoch.
+    kLeader,
+    // This broker follows `leader` in a new epoch. If that is kNoNode, the partition has no leader.
+    kFollower,
   };
   Kind kind = Kind::kNothing;
   NodeId leader = kNoNode;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
-  bool copies = false;  // a follower that isn't in sync: it is being added, or has nothing yet
+  // True if this replica has to copy the whole log, because it is outside the ISR and is either new or being
+  // added by a reassignment.
+  bool copies = false;
 };
 
 }  // namespace dohle::replica

@@ -21,8 +21,8 @@ class LogScrubber {
   LogScrubber(env::Env& env, const PartitionRegistry& partitions, IoThrottle::Rate rate)
       : env_(env), partitions_(partitions), throttle_(env.clock, std::move(rate)) {}
 
-  // Verifies every replica once, up to the end that its log has when its turn comes. Does nothing if the rate
-  // is zero.
+  // Verifies every replica once, up to the log end offset that it has when its verification starts. Does
+  // nothing if the rate is zero.
   env::Task<void> ScrubAll();
 
   // Makes the current pass and all later ones return soon.

@@ -49,7 +49,7 @@ struct Maintenance::State {
   const std::shared_ptr<env::OneShot<bool>> ended = std::make_shared<env::OneShot<bool>>();
   bool started = false;
 
-  // True: to be stopped.
+  // Sleeps for `interval`. Returns true if the maintenance was stopped.
   static env::Task<bool> Rest(std::shared_ptr<State> state, Interval interval) {
     absl::Duration rested;
     do {

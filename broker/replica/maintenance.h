@@ -1,7 +1,7 @@
-// The periodic work on the replicas: retention, background flush, checkpoints, delayed removal, producer
-// expiration, scrubbing and repair.
+// Runs the periodic tasks for the replicas: retention, compaction, background flushes, checkpoints, delayed
+// removal, producer expiration, ISR checks, moves between log directories, scrubbing and repair.
 //
-// The work runs on one executor. Stop it before it is destroyed, if it was started.
+// All tasks run on one executor. After Start(), Stop() must complete before the object is destroyed.
 #pragma once
 
 #include <functional>
@@ -22,16 +22,18 @@ struct MaintenanceOptions {
   absl::Duration initial_delay = absl::Seconds(30);            // log.initial.task.delay.ms
   absl::Duration retention_check_interval = absl::Minutes(5);  // log.retention.check.interval.ms
   absl::Duration checkpoint_interval = absl::Minutes(1);       // log.flush.offset.checkpoint.interval.ms
-  absl::Duration flush_interval = absl::Seconds(1);            // how often tails are looked at
-  absl::Duration idle_file_interval = absl::Seconds(30);       // a file is closed after one or two of these
-  absl::Duration new_log_interval = absl::Seconds(1);  // a new log gets its files after one or two of these
-  absl::Duration follower_check_interval = absl::Seconds(15);  // half of replica.lag.time.max.ms
-  // log.cleaner.backoff.ms; asked now and then while it rests.
+  absl::Duration flush_interval = absl::Seconds(1);            // The interval of the background flush.
+  // An unused file is closed after one to two of these intervals.
+  absl::Duration idle_file_interval = absl::Seconds(30);
+  // A new log without records gets its files after one to two of these intervals.
+  absl::Duration new_log_interval = absl::Seconds(1);
+  absl::Duration follower_check_interval = absl::Seconds(15);  // Half of replica.lag.time.max.ms.
+  // Returns log.cleaner.backoff.ms. It is called repeatedly during the pause, so that a change takes effect.
   std::function<absl::Duration()> cleaning_interval = [] { return absl::Seconds(15); };
-  absl::Duration move_interval =
-      absl::Seconds(1);    // after which a move between directories begins, or goes on
-  bool clean_logs = true;  // log.cleaner.enable
-  absl::Duration removal_interval = absl::Seconds(10);  // how often delayed removals are looked at
+  // The interval at which moves between log directories are started or continued.
+  absl::Duration move_interval = absl::Seconds(1);
+  bool clean_logs = true;                               // log.cleaner.enable
+  absl::Duration removal_interval = absl::Seconds(10);  // The interval at which due files are removed.
   absl::Duration producer_expiration_interval =
       absl::Minutes(10);                                     // producer.id.expiration.check.interval.ms
   absl::Duration repair_interval = absl::Milliseconds(250);  // The delay before reported damage is handled.
@@ -47,7 +49,7 @@ class Maintenance {
   ~Maintenance();
 
   void Start(env::Executor& executor);
-  // Ends when nothing of it runs any more. Idempotent.
+  // Stops all tasks and waits until they have ended. It is safe to call this more than once.
   env::Task<void> Stop();
 
  private:

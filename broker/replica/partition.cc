@@ -28,7 +28,7 @@ Partition::Partition(NodeId node_id, storage::LoadedLog loaded, Offset high_wate
       directories_{loaded.directory_id} {
   directory_id_ = &directories_.front();
   announced_id_ = directory_id_.load();
-  // Past the end it speaks of an earlier log of that name.
+  // A cleaner checkpoint beyond the log end belongs to an earlier log with the same name.
   if (cleaned_to_ && *cleaned_to_ > log_->log_end_offset()) cleaned_to_.reset();
   if (const storage::LoadFindings* findings = log_->load_findings()) damage_.Load(*findings);
   FitToLog();
@@ -37,10 +37,10 @@ Partition::Partition(NodeId node_id, storage::LoadedLog loaded, Offset high_wate
 void Partition::FitToLog() {
   const Offset end = log_->log_end_offset();
   high_watermark_ = std::clamp(high_watermark_, log_->log_start_offset(), end);
-  // Its producers were read anew: transactions that ended below count as replicated, or the last stable
-  // offset would wait for the next record.
+  // The producer state was rebuilt from the batches, so all its completed transactions count as unreplicated.
+  // Without this call, the last stable offset would not advance until the next append.
   log_->OnHighWatermark(high_watermark_);
-  // What comes in the place of compacted records isn't.
+  // Records that are appended after a truncation are not compacted, even if they reuse compacted offsets.
   if (cleaned_to_) cleaned_to_ = std::min(*cleaned_to_, end);
   unreadable_.Truncate(end);
   damage_.Trim(log_->log_start_offset(), end);
@@ -72,7 +72,8 @@ Status Partition::Gone() const {
 
 void Partition::NoteFailure(std::string_view what, const Status& failure) {
   if (env::IsDeviceFailure(failure) && offline_.ok()) {
-    // At once and for good: after a failed write or sync nobody knows what the disk has.
+    // The partition goes offline immediately and permanently, because the content of the disk is unknown
+    // after a failed write or sync.
     offline_ = failure;
     NoteChange();
     unflushed_bytes_.store(0, std::memory_order_relaxed);
@@ -88,7 +89,7 @@ env::Task<void> Partition::SetConfig(std::shared_ptr<const storage::LogConfig> c
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (log_ != nullptr) log_->set_config(std::move(config));
-    // Fewer in-sync replicas may be enough now.
+    // A lower min.insync.replicas may allow the high watermark to advance.
     if (replicating_ != nullptr && !gone()) NoteOwnEnd(Offset(0), news);
   }
   Tell(std::move(news));
@@ -172,8 +173,8 @@ bool Partition::ReadInto(const FetchOptions& options, bool may_block, FetchedPar
   read.aborted_transactions = options.read_committed;
   auto result = ReadUndamaged(read, options.inspects);
   if (result.ok()) {
-    // Less than a batch is of no use to anybody: better nothing, and the partition's turn comes first next
-    // time.
+    // A partial batch is useless to the client, so no records are returned. The partition then comes earlier
+    // in the next fetch.
     if (!result->first_batch_cut) fetched->records = std::move(result->records);
     fetched->followed = result->followed && fetched->records.length > 0;
     fetched->aborted = std::move(result->aborted);
@@ -208,7 +209,8 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
     fetched.storage_status = offline_;
     if (options.follower && fetched.problem == FetchProblem::kNone) fetched.problem = CheckFollower(options);
     if (fetched.problem == FetchProblem::kNone && !ReadInto(options, false, &fetched)) {
-      // Headers or index pages are on the disk only: the lane waits, the event loop doesn't.
+      // The batch headers or index pages are not cached. The read is repeated on an I/O thread, which holds
+      // the lane but does not block the event loop.
       auto read = [&] { return ReadInto(options, true, &fetched); };
       co_await env::RunBlocking<bool>(pool_, read);
     }
@@ -229,7 +231,7 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
         replicating_->followers.Add(listener);
       }
     }
-    // Read to the end and not flushed yet: it was written a moment ago, and is in memory.
+    // Unflushed records at the end of the log were written recently, so they are in the page cache.
     fresh = fetched.records.length == 0 || (!fetched.followed && options.offset >= log_->recovery_point());
   }
   if (options.follower) Tell(std::move(news));

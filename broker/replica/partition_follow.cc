@@ -1,4 +1,4 @@
-// The follower's side of a Partition.
+// Implements the follower's methods of Partition.
 #include <algorithm>
 #include <utility>
 
@@ -10,7 +10,7 @@
 namespace dohle::replica {
 namespace {
 
-// More than that may take the kernel tens of milliseconds where others write, too: not on an event loop.
+// Larger appends run on an I/O thread, because they can take tens of milliseconds if the disk is busy.
 constexpr size_t kQuicklyWrittenBytes = 128 << 10;
 
 Status NotFollower(const TopicPartition& name, LeaderEpoch leader_epoch) {
@@ -18,12 +18,13 @@ Status NotFollower(const TopicPartition& name, LeaderEpoch leader_epoch) {
                     ToString(name), leader_epoch.value());
 }
 
-// Where the log is to end, of which the leader said where an epoch ends (AbstractFetcherThread's
-// getOffsetTruncationState).
+// Returns the offset to truncate to, given the leader's end offset for an epoch. It corresponds to Kafka's
+// AbstractFetcherThread.getOffsetTruncationState.
 Offset TruncationOffset(const storage::Log& log, Offset high_watermark, storage::EpochEnd leaders) {
   if (leaders.end_offset == kNoOffset) return high_watermark;
   const Offset end = log.log_end_offset();
   if (leaders.epoch == kNoLeaderEpoch) return std::min(leaders.end_offset, end);
+  // The logs agree only up to the point where the epoch ends on either of the two replicas.
   const storage::EpochEnd ours = log.EndOffsetForEpoch(leaders.epoch);
   return std::min(leaders.end_offset, ours.end_offset == kNoOffset ? end : ours.end_offset);
 }
@@ -76,6 +77,8 @@ env::Task<Status> Partition::AppendFetched(LeaderEpoch leader_epoch, std::span<c
       NoteAppended(*appended, news);
       if (appended->flush_due) flush_to = log_->log_end_offset();
     }
+    // The flush of an earlier attempt may have failed. It must be repeated, because the next fetch offset
+    // confirms to the leader that these records are durable here.
     if (storage::SafeEndOffset(*log_) < log_->log_end_offset()) flush_to = log_->log_end_offset();
     AdvanceHighWatermark(std::min(leader_high_watermark, log_->log_end_offset()), news);
     if (leader_log_start_offset > log_->log_start_offset() &&
@@ -101,7 +104,7 @@ env::Task<StatusOr<Truncation>> Partition::Truncate(LeaderEpoch leader_epoch,
   NoteChange();
   if (!done.ok()) NoteFailure("truncation", done);
   SuspectAfter(done);
-  // One that failed may have cut something off, too.
+  // Even a failed truncation may have removed some records.
   truncation.log_end_offset = log_->log_end_offset();
   truncation.truncated = truncation.log_end_offset != end;
   if (future_ != nullptr) future_->log->NoteTruncation(truncation.log_end_offset);

@@ -1,4 +1,4 @@
-// The leader's side of a Partition.
+// Implements the leader's methods of Partition.
 #include <optional>
 #include <utility>
 
@@ -11,7 +11,7 @@
 namespace dohle::replica {
 namespace {
 
-// How long after a verdict that makes no sense the same is proposed again.
+// The delay before a proposal is sent again after an unexpected error.
 constexpr absl::Duration kProposeAgainAfter = absl::Seconds(1);
 
 Status NotCommittedInTime(const TopicPartition& name, Offset end) {
@@ -19,7 +19,8 @@ Status NotCommittedInTime(const TopicPartition& name, Offset end) {
                     end.value());
 }
 
-// Of an idempotent producer's batch; it sends one at a time.
+// Returns the producer and sequence number of the first batch if it comes from an idempotent producer. A
+// client sends only one batch for each partition in a request.
 std::optional<ProducerSequence> SequenceOf(std::span<const char> batches) {
   const auto batch = kafka::BatchCursor({batches.data(), batches.size()}).Next();
   if (!batch || !batch->has_producer_id() || batch->is_control()) return std::nullopt;
@@ -81,7 +82,8 @@ void Partition::TakeLeadership(Leadership leadership, bool new_epoch, News& news
   NoteChange();
   const bool led = leads();
   if (new_epoch) resigning_ = false;
-  // The leader learns its own changes from the controller's verdict, and from the metadata once more.
+  // The leader learns about its own ISR changes twice, first from the controller's response and then from the
+  // metadata. The second report must not cancel a newer proposal.
   const bool known = !new_epoch && leadership.partition_epoch == leadership_.partition_epoch;
   leadership_ = std::move(leadership);
   if (leadership_.replicas.empty()) leadership_.replicas = leadership_.in_sync_replicas;
@@ -96,7 +98,7 @@ void Partition::TakeLeadership(Leadership leadership, bool new_epoch, News& news
     epoch_start_ = log_->log_end_offset();
   }
   if (leadership_.replicas.size() <= 1) {
-    // The only replica commits what it has.
+    // The only replica commits its records without waiting for any follower.
     if (replicating_ != nullptr) replicating_->machine.Take(leadership_, View());
     AdvanceHighWatermark(SafeEnd(*log_), news);
     if (replicating_ != nullptr) LeaveWaiters(news);
@@ -140,7 +142,8 @@ void Partition::NoteOwnAppend(const AppendOptions& options, Appended& result, Ne
   result.leader_epoch = leadership_.leader_epoch;
   NoteUnflushed(options.now_ms, false);
   NoteAppended(result, news);
-  // Not to the log end: of a repetition all that is known is that its own records may be seen.
+  // The offset comes from the result and not from the log end. A duplicate shows only that its own records
+  // are durable, whereas later records may still be waiting for their flush.
   if (!result.flush_due) NoteOwnEnd(result.last_offset + 1, news);
   result.committed = replicating_ == nullptr && !result.flush_due;
 }
@@ -276,7 +279,7 @@ env::Task<StatusOr<Appended>> Partition::Append(std::span<char> batches, AppendO
     auto appended = created.ok() ? log_->Append(batches, origin, leadership_.leader_epoch, options.now_ms)
                                  : StatusOr<storage::AppendResult>(created);
     if (!appended.ok()) {
-      if (created.ok()) NoteFailure("append", appended.status());  // the other one is noted
+      if (created.ok()) NoteFailure("append", appended.status());  // CreateFilesOf() reports its own failure.
       news.proposal = HandOverFor(appended.status());
     }
     appended = Judge(batches, std::move(appended));
@@ -331,7 +334,8 @@ FetchProblem Partition::CheckFollower(const FetchOptions& options) const {
   const bool replica =
       replicating_ != nullptr && replicating_->machine.HasReplica(options.follower->fetch.follower);
   if (replica) return FetchProblem::kNone;
-  // It may know of an assignment that hasn't come here yet: it is to try again.
+  // The follower may know about an assignment that has not reached this broker yet, so the error is
+  // retriable.
   return options.current_leader_epoch == kNoLeaderEpoch ? FetchProblem::kNotLeader
                                                         : FetchProblem::kUnknownLeaderEpoch;
 }
@@ -372,7 +376,8 @@ env::Task<void> Partition::CheckFollowers() {
     env::LaneGuard in_lane = co_await lane_.Enter();
     if (replicating_ == nullptr || gone()) co_return;
     news.proposal = replicating_->machine.ProposeShrinking(View());
-    // Nobody fetches from a leader whose followers have all gone; what waited for one may be over by now.
+    // If all followers are down, no fetch triggers these updates, although requests may no longer have to
+    // wait for those followers.
     NoteOwnEnd(Offset(0), news);
     SettleDeletions(news);
   }
@@ -414,7 +419,7 @@ env::Task<void> Partition::Propose(std::shared_ptr<Partition> partition, Replica
     next->isr.topic_id = partition->topic_id_;
     IsrUpdates& updates = *partition->replication_->isr_updates;
     const StatusOr<IsrVerdict> verdict = co_await updates.Propose(std::move(next->isr));
-    if (!verdict.ok()) co_return;  // the broker stops
+    if (!verdict.ok()) co_return;  // The broker is stopping.
     next = co_await partition->TakeVerdict(id, *verdict);
   }
 }
@@ -470,7 +475,8 @@ env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::
   if (replicating_ != nullptr) replicating_->deletions.Remove(waiter);
   if (!leads() || replicating_ == nullptr) co_return Refusal();
   const Offset low = replicating_->machine.LowWatermark(log_->log_start_offset(), brokers);
-  // A replica that has died meanwhile isn't waited for.
+  // The low watermark is checked again after a timeout, because a replica that has died during the wait no
+  // longer counts.
   if (told || low >= waiter.end) co_return low;
   co_return MakeStatus(StatusCode::kDeadlineExceeded, "not all replicas of {} begin at {} yet",
                        ToString(name_), waiter.end.value());

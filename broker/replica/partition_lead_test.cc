@@ -1,4 +1,4 @@
-// What a leader takes for committed, whom it counts as in sync, and what it deletes.
+// Tests how a leader commits records, maintains the ISR and deletes records.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -21,7 +21,8 @@ class PartitionLeadTest : public LeadTest {
     Settle();
     ASSERT_TRUE(*checked);
   }
-  // There is no room for what comes next: it is refused, and the others are proposed to be in sync alone.
+  // Fills the disk, and expects that the next append fails and that the leader proposes an ISR without
+  // itself.
   void ExpectToGiveTheLeadAway(const std::shared_ptr<Partition>& partition) {
     node_.disk().set_capacity(0);
     const Status refused = Run(AppendTo(partition, 1, false)).status();
@@ -54,7 +55,7 @@ TEST_F(PartitionLeadTest, AcksAllWaitsForEveryReplicaInSync) {
   EXPECT_TRUE((*second)->ok());
 }
 
-TEST_F(PartitionLeadTest, WithoutFollowersNothingIsWaitedFor) {
+TEST_F(PartitionLeadTest, CommitsImmediatelyWithoutFollowers) {
   auto partition = Open(1);
   Leadership alone;
   alone.leader = NodeId(1);
@@ -66,13 +67,13 @@ TEST_F(PartitionLeadTest, WithoutFollowersNothingIsWaitedFor) {
   EXPECT_TRUE(appended->committed);
 }
 
-TEST_F(PartitionLeadTest, WhatIsNotCommittedInTimeIsSaidToBeSo) {
+TEST_F(PartitionLeadTest, ReturnsDeadlineExceededWhenNotCommittedInTime) {
   auto partition = Open(1);
   Lead(*partition, {1, 2});
   const Status late = Run(Produce(partition, 1, absl::Seconds(5)));
   EXPECT_TRUE(absl::IsDeadlineExceeded(late)) << late;
   EXPECT_EQ(Run(partition->Summarize()).log_end_offset, Offset(1));
-  // Nobody is left waiting: what comes later finds its own.
+  // The waiter that timed out must not affect the next request.
   auto next = Begin(Produce(partition, 1));
   Settle();
   Fetch(*partition, 2, 2);
@@ -81,7 +82,7 @@ TEST_F(PartitionLeadTest, WhatIsNotCommittedInTimeIsSaidToBeSo) {
   EXPECT_TRUE((*next)->ok());
 }
 
-TEST_F(PartitionLeadTest, WhoLosesTheLeadTellsWhoWaits) {
+TEST_F(PartitionLeadTest, LossOfLeadershipFailsWaitingProducers) {
   auto partition = Open(1);
   Lead(*partition, {1, 2});
   auto waiting = Begin(Produce(partition, 1));
@@ -94,7 +95,7 @@ TEST_F(PartitionLeadTest, WhoLosesTheLeadTellsWhoWaits) {
   EXPECT_TRUE(absl::IsFailedPrecondition(**waiting)) << **waiting;
 }
 
-TEST_F(PartitionLeadTest, WhatWasAppendedUnderALostLeadIsNotTakenForCommitted) {
+TEST_F(PartitionLeadTest, AppendFromEarlierLeadershipIsNotReportedAsCommitted) {
   auto partition = Open(1);
   Lead(*partition, {1, 2});
   auto appended = Run(AppendTo(partition, 1, true));
@@ -106,7 +107,7 @@ TEST_F(PartitionLeadTest, WhatWasAppendedUnderALostLeadIsNotTakenForCommitted) {
   EXPECT_TRUE(absl::IsFailedPrecondition(committed)) << committed;
 }
 
-TEST_F(PartitionLeadTest, DeletionAndDiskFailuresTellWhoWaits) {
+TEST_F(PartitionLeadTest, DeletionAndDiskFailureWakeWaitingProducers) {
   for (const bool deleted : {true, false}) {
     auto partition = Open(deleted ? 1 : 11);
     Leadership leadership;
@@ -145,7 +146,7 @@ TEST_F(PartitionLeadTest, TooFewReplicasInSyncRefuseAcksAll) {
   EXPECT_EQ(HighWatermark(*partition), Offset(1));
 }
 
-TEST_F(PartitionLeadTest, CommittedByTooFewIsSaidToBeSo) {
+TEST_F(PartitionLeadTest, ReturnsAbortedWhenCommittedByTooFewReplicas) {
   config_.min_in_sync_replicas = 2;
   auto partition = Open(1);
   Lead(*partition, {1, 2});
@@ -168,7 +169,7 @@ TEST_F(PartitionLeadTest, AFollowerThatCatchesUpJoins) {
   const IsrProposal& proposal = updates_.proposals.front();
   EXPECT_EQ(proposal.partition, partition->name());
   EXPECT_EQ(proposal.in_sync_replicas.size(), 2u);
-  // It counts from here on, whatever the controller takes to answer.
+  // The high watermark waits for the follower from now on, however long the controller takes to respond.
   ASSERT_TRUE(Run(AppendTo(partition, 1, false)).ok());
   EXPECT_EQ(HighWatermark(*partition), Offset(4));
   updates_.answer->Set(true);
@@ -180,7 +181,7 @@ TEST_F(PartitionLeadTest, AFollowerThatCatchesUpJoins) {
   EXPECT_EQ(updates_.proposals.back().in_sync_replicas.size(), 3u);
 }
 
-TEST_F(PartitionLeadTest, WhoLagsIsProposedToLeave) {
+TEST_F(PartitionLeadTest, ProposesToRemoveLaggingFollower) {
   auto partition = Open(1);
   Lead(*partition, {1, 2, 3});
   auto waiting = Begin(Produce(partition, 1));
@@ -198,8 +199,8 @@ TEST_F(PartitionLeadTest, WhoLagsIsProposedToLeave) {
   EXPECT_TRUE((*waiting)->ok());
 }
 
-// A session's fetches don't name partitions in which nothing happens.
-TEST_F(PartitionLeadTest, WhoAsksOnHasLaggedOnlySinceThereIsSomethingForIt) {
+// The fetches of a session do not list idle partitions.
+TEST_F(PartitionLeadTest, FollowerWithActiveSessionDoesNotLagOnIdlePartition) {
   auto partition = Open(1);
   Lead(*partition, {1, 2, 3});
   std::vector<std::shared_ptr<SessionListener>> sessions;
@@ -218,7 +219,7 @@ TEST_F(PartitionLeadTest, WhoAsksOnHasLaggedOnlySinceThereIsSomethingForIt) {
   EXPECT_EQ(updates_.proposals.front().in_sync_replicas.back().id, NodeId(2));
 }
 
-TEST_F(PartitionLeadTest, AFollowerWithoutRoomHoldsNobodyUpForLong) {
+TEST_F(PartitionLeadTest, FollowerWithFullDiskLeavesIsrQuickly) {
   auto partition = Open(1);
   Lead(*partition, {1, 2, 3});
   auto waiting = Begin(Produce(partition, 1));
@@ -239,7 +240,7 @@ TEST_F(PartitionLeadTest, AFollowerWithoutRoomHoldsNobodyUpForLong) {
   EXPECT_TRUE((*waiting)->ok());
 }
 
-TEST_F(PartitionLeadTest, AShrunkIsrOfTheMetadataCommitsAtOnce) {
+TEST_F(PartitionLeadTest, IsrShrinkInMetadataCommitsImmediately) {
   auto partition = Open(1);
   Lead(*partition, {1, 2});
   auto waiting = Begin(Produce(partition, 1));
@@ -251,7 +252,7 @@ TEST_F(PartitionLeadTest, AShrunkIsrOfTheMetadataCommitsAtOnce) {
   EXPECT_TRUE((*waiting)->ok());
 }
 
-TEST_F(PartitionLeadTest, SenselessVerdictsAreAskedAgain) {
+TEST_F(PartitionLeadTest, RetriesProposalAfterUnexpectedError) {
   auto partition = Open(1);
   Lead(*partition, {1});
   updates_.error = ErrorCode::kUnknownServerError;
@@ -288,7 +289,7 @@ TEST_F(PartitionLeadTest, RecordsAreDeletedOnceAllLiveReplicasHaveDoneSo) {
   EXPECT_EQ(***waiting, Offset(4));
 }
 
-TEST_F(PartitionLeadTest, AReplicaThatIsGoneHoldsNoDeletionUp) {
+TEST_F(PartitionLeadTest, DeadReplicaDoesNotBlockDeleteRecords) {
   auto partition = Open(1);
   Lead(*partition, {1, 2, 3});
   ASSERT_TRUE(Run(AppendTo(partition, 5, false)).ok());
@@ -305,7 +306,7 @@ TEST_F(PartitionLeadTest, AReplicaThatIsGoneHoldsNoDeletionUp) {
   EXPECT_TRUE((*waiting)->ok()) << (*waiting)->status();
 }
 
-TEST_F(PartitionLeadTest, AFullDiskGivesTheLeadAway) {
+TEST_F(PartitionLeadTest, HandsOverLeadershipWhenDiskIsFull) {
   updates_.error = ErrorCode::kNewLeaderElected;
   auto partition = Open(1);
   Lead(*partition, {1, 2, 3});
@@ -314,18 +315,18 @@ TEST_F(PartitionLeadTest, AFullDiskGivesTheLeadAway) {
   Fetch(*partition, 3, 1);
   ExpectToGiveTheLeadAway(partition);
 
-  // Its own metadata may lie on that disk and stay behind.
+  // The broker's metadata log may be on the full disk too, so it may not learn about the new leader.
   node_.disk().set_capacity(1 << 30);
   const Status deposed = Run(AppendTo(partition, 1, false)).status();
   EXPECT_TRUE(absl::IsFailedPrecondition(deposed)) << deposed;
   FetchOptions read;
-  read.offset = Offset(2);  // which the next leader may have
+  read.offset = Offset(2);  // The next leader may have this offset.
   EXPECT_EQ(Run(partition->Fetch(read, nullptr)).problem, FetchProblem::kNotLeader);
   Lead(*partition, {1, 2, 3}, 1, 1);
   EXPECT_TRUE(Run(AppendTo(partition, 1, false)).ok()) << "it was elected again";
 }
 
-TEST_F(PartitionLeadTest, ANewTopicsLeadIsGivenAwayWithoutRoomForItsFiles) {
+TEST_F(PartitionLeadTest, HandsOverLeadershipWhenNewLogCannotBeCreated) {
   updates_.error = ErrorCode::kNewLeaderElected;
   auto partition = OpenNew(1);
   Lead(*partition, {1, 2, 3});
@@ -334,7 +335,7 @@ TEST_F(PartitionLeadTest, ANewTopicsLeadIsGivenAwayWithoutRoomForItsFiles) {
   ExpectToGiveTheLeadAway(partition);
 }
 
-TEST_F(PartitionLeadTest, WhatAProducerSentTheLastLeaderFirstIsWaitedFor) {
+TEST_F(PartitionLeadTest, NewLeaderWaitsForFirstBatchOfUnknownProducer) {
   auto partition = Open(1);
   Lead(*partition, {1, 2}, 2, 0);
   Lead(*partition, {1, 2}, 1, 1);
@@ -346,7 +347,7 @@ TEST_F(PartitionLeadTest, WhatAProducerSentTheLastLeaderFirstIsWaitedFor) {
   EXPECT_TRUE(produce(7, 0).ok());
   EXPECT_TRUE(produce(7, 5).ok());
 
-  // It may never come: what was known of the producer has expired.
+  // The first batch may never arrive, because the producer's state may simply have expired.
   EXPECT_TRUE(absl::IsFailedPrecondition(produce(8, 100)));
   world_.RunFor(absl::Milliseconds(AwaitedBeginnings::kMostWaitMs - 1));
   EXPECT_TRUE(absl::IsFailedPrecondition(produce(8, 100)));
@@ -364,8 +365,8 @@ TEST_F(PartitionLeadTest, OlderMetadataChangesNothing) {
   EXPECT_TRUE(Run(AppendTo(partition, 1, false)).ok());
 }
 
-// The simulated pool takes its time: what is over before that was read on the event loop.
-TEST_F(PartitionLeadTest, RetentionAndSearchesKeepNoEventLoopFromItsWork) {
+// The simulated pool delays its work, so a task that finishes earlier must have run on the event loop.
+TEST_F(PartitionLeadTest, RetentionAndSearchesDoNotBlockEventLoop) {
   auto partition = Open(1);
   Lead(*partition, {1});
   ASSERT_TRUE(Run(AppendTo(partition, 3, false)).ok());
@@ -383,7 +384,7 @@ TEST_F(PartitionLeadTest, RetentionAndSearchesKeepNoEventLoopFromItsWork) {
   EXPECT_TRUE(maintained->has_value());
 }
 
-TEST_F(PartitionLeadTest, MuchThatWasFetchedIsNotWrittenOnAnEventLoop) {
+TEST_F(PartitionLeadTest, LargeFetchedAppendDoesNotBlockEventLoop) {
   auto follower = Open(2);
   Lead(*follower, {1, 2});
   const auto append = [&](const std::string& batch, int64_t now_ms) {
@@ -406,7 +407,7 @@ TEST_F(PartitionLeadTest, MuchThatWasFetchedIsNotWrittenOnAnEventLoop) {
   EXPECT_TRUE((*appended)->ok()) << **appended;
 }
 
-TEST_F(PartitionLeadTest, ASegmentThatCantBeEndedKeepsNoOthersFromBeingDeleted) {
+TEST_F(PartitionLeadTest, FailedRollDoesNotPreventRetention) {
   auto partition = Open(1);
   Lead(*partition, {1});
   ASSERT_TRUE(Run(AppendTo(partition, 1, false)).ok());
@@ -425,7 +426,7 @@ TEST_F(PartitionLeadTest, ASegmentThatCantBeEndedKeepsNoOthersFromBeingDeleted) 
   EXPECT_FALSE(deleted->empty());
 }
 
-TEST_F(PartitionLeadTest, WhatRetentionDeletesNeedsNoFlush) {
+TEST_F(PartitionLeadTest, DeletedSegmentsDoNotCountAsUnflushed) {
   config_.retention_ms = 1000;
   auto partition = Open(1);
   Lead(*partition, {1});

@@ -1,4 +1,5 @@
-// How a Partition's log moves to another log directory while it is used (KIP-113).
+// Implements the methods of Partition that move its log to another log directory while it is in use
+// (KIP-113).
 #include <utility>
 
 #include "broker/replica/partition.h"
@@ -83,7 +84,7 @@ env::Task<MoveStep> Partition::CopyToFuture(int64_t now_ms) {
     env::LaneGuard in_lane = co_await lane_.Enter();
     future_->copying = false;
     waiters.swap(future_->waiters);
-    // What was read while the log was cut off may make no sense.
+    // If the log was truncated during the copy, the bytes that were read may be invalid, which is not damage.
     const bool outdated = log->truncated_since();
     const Offset before = log->progress().end_offset;
     log->Settle(piece, copied);
@@ -117,7 +118,8 @@ env::Task<std::unique_ptr<storage::Log>> Partition::ReplaceLog(Uuid unique, int6
       env::LaneGuard in_lane = co_await lane_.Enter();
       if (gone() || future_ == nullptr || damage_.HasRepairableDamage()) co_return nullptr;
       if (flushing_) {
-        // What comes of it must be told to the log that it was planned for.
+        // The replacement waits for the flush, whose result must be applied to the log that it was planned
+        // for.
         flushed = std::make_shared<env::OneShot<bool>>();
         flush_waiters_.push_back(flushed);
       } else {
@@ -149,7 +151,7 @@ env::Task<std::unique_ptr<storage::Log>> Partition::ReplaceNow(Uuid unique, int6
   NoteChange();
   FitToLog();
   NoteUnflushed(now_ms, /*flushed=*/true);
-  // All of it is on the disk now, and no flush will say so.
+  // The new log is completely synced, so no later flush would advance the high watermark.
   if (leads()) NoteOwnEnd(SafeEnd(*log_), news);
   co_return old;
 }

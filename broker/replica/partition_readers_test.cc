@@ -1,4 +1,4 @@
-// What followers and consumers get of a partition, and what followers make of it.
+// Tests what followers and consumers can read from a partition, and how followers apply it.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -77,7 +77,7 @@ TEST_F(PartitionReadersTest, AFollowersLongPollWakesOnAppend) {
   EXPECT_TRUE(consumer->woken());
 }
 
-TEST_F(PartitionReadersTest, ADivergingFollowerIsCutBack) {
+TEST_F(PartitionReadersTest, TruncatesDivergingFollower) {
   auto leader = Open(1);
   auto follower = Open(2);
   Lead(*leader, {1, 2});
@@ -85,7 +85,7 @@ TEST_F(PartitionReadersTest, ADivergingFollowerIsCutBack) {
   ASSERT_TRUE(Run(AppendTo(leader, 3, false)).ok());
   while (Follow(*leader, *follower, 2)) {
   }
-  // For an epoch the follower leads and appends what nobody gets.
+  // The follower leads for one epoch and appends records that are never replicated.
   Lead(*follower, {2, 1}, 2, 1, 1);
   ASSERT_TRUE(Run(AppendTo(follower, 4, false)).ok());
   Lead(*leader, {1, 2}, 1, 2, 2);
@@ -98,8 +98,8 @@ TEST_F(PartitionReadersTest, ADivergingFollowerIsCutBack) {
   EXPECT_EQ(HighWatermark(*leader), Offset(4));
 }
 
-// A start and a truncation read the producers anew out of the batches: without a new record nothing else
-// would say that their transactions are replicated.
+// A restart and a truncation rebuild the producer state from the batches. Its transactions must count as
+// replicated without waiting for another append.
 TEST_F(PartitionReadersTest, FinishedTransactionsOfAnIdlePartitionAreReadable) {
   auto partition = Open(1);
   Lead(*partition, {1});
@@ -114,7 +114,7 @@ TEST_F(PartitionReadersTest, FinishedTransactionsOfAnIdlePartitionAreReadable) {
     return Run(partition->CheckEpochAndBounds(kNoLeaderEpoch, false)).last_stable_offset;
   };
   EXPECT_EQ(last_stable(), Offset(5));
-  Run(partition->Release()).reset();  // as a crash
+  Run(partition->Release()).reset();  // This simulates a crash.
   partition = Open(1, Offset(5));
   Lead(*partition, {1});
   EXPECT_EQ(last_stable(), Offset(5));
@@ -123,7 +123,7 @@ TEST_F(PartitionReadersTest, FinishedTransactionsOfAnIdlePartitionAreReadable) {
   EXPECT_EQ(last_stable(), Offset(4));
 }
 
-TEST_F(PartitionReadersTest, WhatAFollowerDoesForAPastLeaderChangesNothing) {
+TEST_F(PartitionReadersTest, IgnoresFollowerCallsWithStaleLeaderEpoch) {
   auto follower = Open(2);
   Lead(*follower, {1, 2}, 1, 3);
   const std::string bytes = storage::testing::SimpleBatch(1, 1000);

@@ -12,7 +12,7 @@
 
 namespace dohle::replica {
 
-// Partitions by index; null where the replica is elsewhere.
+// The partitions of one topic by index. An element is null if this broker has no replica of that partition.
 struct PartitionRegistry::Topic {
   std::string name;
   TopicId id;
@@ -26,7 +26,7 @@ struct PartitionRegistry::Topic {
 
 namespace {
 
-// A change copies one shard, not everything: creating 10,000 topics one by one stays linear.
+// A change copies only the affected shards, so that creating 10,000 topics one by one stays fast.
 constexpr size_t kShards = 256;
 
 template <typename Map>
@@ -56,7 +56,7 @@ struct PartitionRegistry::Table {
     return found == shard->end() ? nullptr : found->second.get();
   }
 
-  // Replaces `old` (or nothing) by `topic` (or nothing).
+  // Replaces `old` with `topic`. Either of them may be null, but not both.
   void Put(const Topic* old, std::shared_ptr<const Topic> topic) {
     const Topic& named = old != nullptr ? *old : *topic;
     auto& name_shard = by_name[ShardOf(named.name)];
@@ -99,7 +99,7 @@ std::vector<std::shared_ptr<Partition>> PartitionRegistry::All() const {
 std::vector<std::shared_ptr<Partition>> PartitionRegistry::Some(
     absl::FunctionRef<bool(const Partition&)> chosen) const {
   const auto table = Current();
-  // Mostly there are none, and of many topics: only what was chosen is put in order.
+  // The filter runs before the sort, because it usually selects only a few of many partitions.
   std::vector<std::pair<std::string_view, std::shared_ptr<Partition>>> named;
   for (const auto& shard : table->by_name) {
     if (shard == nullptr) continue;

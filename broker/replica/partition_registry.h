@@ -1,5 +1,7 @@
-// Which partitions have a replica here. Look-ups are wait-free for readers on any thread; changes come from
-// one coroutine at a time, the metadata publisher's.
+// Maps topics and partition indexes to the partitions that have a replica on this broker.
+//
+// Lookups may run on any thread. They read an immutable snapshot, so they do not wait while a change is
+// prepared. Only the metadata publisher changes the registry, from one coroutine at a time.
 #pragma once
 
 #include <atomic>
@@ -18,16 +20,18 @@ class PartitionRegistry {
   PartitionRegistry();
   ~PartitionRegistry();
 
-  // Null if there is no replica here.
+  // These methods return null if this broker has no replica of the partition.
   std::shared_ptr<Partition> Find(std::string_view topic, PartitionIndex partition) const;
   std::shared_ptr<Partition> Find(const TopicId& topic, PartitionIndex partition) const;
 
-  // All of them, as of now, by topic name and index; or those that are chosen.
+  // Returns all current partitions, sorted by topic name and partition index.
   std::vector<std::shared_ptr<Partition>> All() const;
+  // Returns the partitions for which `chosen` returns true, in the same order.
   std::vector<std::shared_ptr<Partition>> Some(absl::FunctionRef<bool(const Partition&)> chosen) const;
   size_t size() const { return size_.load(std::memory_order_relaxed); }
 
-  // The publisher only. Adding what is there, or removing what isn't, is a bug.
+  // Only the metadata publisher may call these methods. Adding a partition twice or removing an unknown one
+  // aborts the process.
   void Add(std::vector<std::shared_ptr<Partition>> partitions);
   void Remove(const std::vector<std::shared_ptr<Partition>>& partitions);
 

@@ -97,9 +97,9 @@ class PartitionTest : public ::testing::Test {
 
 constexpr absl::Duration kPatience = absl::Seconds(30);
 
-// A long poll as the Fetch handler has it: looks with a waiter in place, waits if that isn't enough, and
-// looks once more if the partition has changed. Answers how many bytes there are in the end; nothing if it
-// waited in vain.
+// Performs a long poll as the Fetch handler does. It reads with a registered waiter, waits if the result is
+// too small, and reads again if the partition has changed. Returns the final number of bytes, or nothing
+// after a timeout.
 env::Task<std::optional<uint64_t>> LongPoll(std::shared_ptr<Partition> partition, Offset offset,
                                             uint64_t min_bytes) {
   FetchOptions options;
@@ -121,7 +121,7 @@ env::Task<bool> AppendOne(std::shared_ptr<Partition> partition) {
   co_return appended.ok();
 }
 
-// Records that come while somebody begins to wait, on other threads: two readers, one wants both.
+// Two appends race with the start of two long polls on other threads. One of the polls needs both batches.
 TEST_F(PartitionTest, NoWakeUpIsLost) {
   const uint64_t seed = env::TestSeed();
   SCOPED_TRACE(testing::Message() << "DOHLE_SEED=" << seed);
@@ -155,8 +155,7 @@ TEST_F(PartitionTest, NoWakeUpIsLost) {
   }
 }
 
-// A change of leadership while a sync is under way makes nothing readable that flush.messages wants on the
-// disk first.
+// A leadership update during a sync must not expose records that flush.messages requires to be on the disk.
 TEST_F(PartitionTest, LeadershipMakesNothingReadableBeforeItIsOnTheDisk) {
   storage::LogConfig synced;
   synced.flush_messages = 1;
@@ -213,8 +212,8 @@ TEST_F(PartitionTest, KeepsTheFirstAttachment) {
   EXPECT_EQ(alive, 0);
 }
 
-// What a follower wrote and is to flush may be cut off by the next leader before the disk has done it.
-TEST(PartitionFlushTest, WhatIsCutOffMeanwhileIsNotWaitedFor) {
+// A new leader may make a follower truncate records whose flush has not completed yet.
+TEST(PartitionFlushTest, DoesNotWaitForFlushOfTruncatedRecords) {
   env::SimWorld world(1);
   env::SimNode& node = world.AddNode("broker-1");
   storage::LogOpenOptions options;

@@ -1,4 +1,4 @@
-// What is done to a Partition from time to time: flushes, retention, compaction, checkpoints.
+// Implements the periodic methods of Partition: flushing, retention, compaction and checkpoints.
 #include <algorithm>
 #include <utility>
 
@@ -30,10 +30,11 @@ env::Task<Status> Partition::FlushTo(Offset offset, int64_t now_ms) {
     {
       env::LaneGuard in_lane = co_await lane_.Enter();
       if (gone()) co_return Refusal();
-      // What was cut off meanwhile needs no flush, and never gets one.
+      // The target is limited to the log end, because no flush will ever reach offsets that were truncated.
       if (log_->recovery_point() >= std::min(offset, log_->log_end_offset())) co_return OkStatus();
       if (flushing_) {
-        // Who comes while the disk works waits for it, and one of them then syncs for all of them.
+        // This is a group commit. Callers wait for the sync that is in progress, and one of them then syncs
+        // for all.
         other_flush = std::make_shared<env::OneShot<bool>>();
         flush_waiters_.push_back(other_flush);
       } else {
@@ -79,7 +80,8 @@ env::Task<void> Partition::EndFlush(storage::FlushPlan plan, Status synced, int6
     if (synced.ok() && !gone()) {
       log_->MarkFlushed(plan, now_ms);
       NoteUnflushed(now_ms, true);
-      // Also what was there when its leadership began: of that no append says it.
+      // The flush may also cover records from before this broker became the leader, which no append reports
+      // as durable.
       if (leads()) NoteOwnEnd(SafeEnd(*log_), news);
     }
     if (!synced.ok()) NoteFailure("flush", synced);
@@ -205,7 +207,7 @@ env::Task<StatusOr<storage::Cleanliness>> Partition::JudgeCleanliness(int64_t no
     return storage::LogCleaner::Judge(*log_, cleaned_to_, high_watermark_, now_ms);
   };
   const storage::LogConfig& config = log_->config();
-  // Only with lags are files read.
+  // Judge() reads files only if the topic has a compaction lag.
   if (config.min_compaction_lag_ms == 0 && config.max_compaction_lag_ms == INT64_MAX) co_return judge();
   co_return co_await env::RunBlocking<StatusOr<storage::Cleanliness>>(pool_, judge);
 }
@@ -219,7 +221,8 @@ env::Task<StatusOr<storage::CleaningResult>> Partition::Clean(storage::CleaningL
     env::LaneGuard in_lane = co_await lane_.Enter();
     DOHLE_CO_RETURN_IF_ERROR(CheckCleaning());
     auto plan = [&]() -> Status {
-      // A recovery takes what is missing past the recovery point for lost.
+      // Only flushed records are compacted, because recovery treats a gap above the recovery point as a lost
+      // tail.
       const Offset flushed = std::min(high_watermark_, log_->recovery_point());
       auto judged = storage::LogCleaner::Judge(*log_, cleaned_to_, flushed, now_ms);
       if (!judged.ok()) return judged.status();
@@ -245,7 +248,7 @@ env::Task<StatusOr<storage::CleaningResult>> Partition::Clean(storage::CleaningL
   SuspectAfter(done);
   if (!done.ok()) co_return done;
   if (gone()) co_return Gone();
-  // It may have been truncated since.
+  // The log may have been truncated since the last segment was installed.
   cleaned_to_ = std::min(round->cleaned_to(), log_->log_end_offset());
   co_return round->result();
 }
@@ -262,7 +265,8 @@ env::Task<std::vector<storage::PartitionCheckpoint>> Partition::Checkpoints() {
   checkpoint.high_watermark = high_watermark_;
   checkpoint.cleaned_to = cleaned_to_;
   if (future_ == nullptr) co_return checkpoints;
-  // It is believed only once that log is whole.
+  // The next start uses the entry for the future log only if the copy is complete and has replaced the
+  // current log.
   storage::PartitionCheckpoint future = checkpoint;
   future.directory_id = future_->log->directory_id();
   future.recovery_point = future_->log->progress().recovery_point;

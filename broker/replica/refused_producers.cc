@@ -9,7 +9,8 @@ namespace {
 constexpr int kMostBehind = 4;
 constexpr size_t kMostProducers = 64;
 
-// Sequences wrap, and those of one producer that are under way are near each other.
+// Returns true if `one` precedes `other` in the same epoch. Sequence numbers wrap, but those of a producer's
+// in-flight batches are close to each other.
 bool Precedes(const ProducerSequence& one, const ProducerSequence& other) {
   constexpr uint32_t kHalf = uint32_t{1} << 30;
   const uint32_t distance =

@@ -1,11 +1,14 @@
-// Idempotent producers one of whose batches was refused for a reason that passes (a full disk, too few
-// replicas in sync, another leader) while those that they sent behind it are still on their way. Refused as
-// out of order, which they are, these would make librdkafka begin a new producer epoch, and write a second
-// time to other partitions what it has no answer for yet (confluentinc/librdkafka#4953). They get the answer
-// of the first, so that the client repeats all of them in their order. So it is with those that a log would
-// take since it knows nothing of their producer: what was refused first were out of order for good.
+// Remembers the idempotent producers whose last batch was rejected for a temporary reason, such as a full
+// disk, too few in-sync replicas or a leader change.
 //
-// Owned by a partition, in its lane.
+// The producer's later batches may already be in flight, and they are now out of order. An
+// OUT_OF_ORDER_SEQUENCE_NUMBER error would make librdkafka start a new producer epoch and resend its
+// unacknowledged batches for other partitions, which duplicates them (confluentinc/librdkafka#4953). The
+// later batches therefore receive the same error as the first one, so that the client retries all of them in
+// order.
+//
+// The same applies if the log does not know the producer and would accept a later batch. The retry of the
+// first batch would then be out of order permanently.
 #pragma once
 
 #include <cstddef>
@@ -23,17 +26,20 @@ struct ProducerSequence {
   int32_t base_sequence = 0;
 };
 
+// This class is not thread-safe. It belongs to the lane of its partition.
 class RefusedProducers {
  public:
-  // `why` is a failure. Of more producers than a few the oldest is forgotten.
+  // Records that `batch` was rejected with the error `why`. If too many producers are tracked, the oldest one
+  // is forgotten.
   void Note(const ProducerSequence& batch, Status why);
-  // One of its batches was taken.
+  // Forgets the producer, because one of its batches was accepted.
   void Forget(ProducerId producer);
-  // What the batch before this one, which is out of order, was refused for. OK: it wasn't, or as many batches
-  // as a producer may have under way (max.in.flight.requests.per.connection is 5) have been told already.
+  // Returns the error to use for an out-of-order batch of `producer`. Returns OK if no earlier batch was
+  // rejected. Each recorded error is returned at most four times, because a producer has at most five
+  // requests in flight (max.in.flight.requests.per.connection).
   Status TakeReason(ProducerId producer);
-  // The same for a batch of a producer that the log doesn't know. OK, too: none that comes before it in its
-  // epoch was refused.
+  // Does the same as TakeReason() for a batch from a producer that the log does not know. It also returns OK
+  // unless a rejected batch precedes `batch` in the same producer epoch.
   Status TakeReasonBefore(const ProducerSequence& batch);
 
   bool empty() const { return refused_.empty(); }
@@ -41,13 +47,13 @@ class RefusedProducers {
 
  private:
   struct Refused {
-    ProducerSequence first;  // of its epoch since one was taken
+    ProducerSequence first;  // The earliest rejected batch of the producer's current epoch.
     Status why;
-    int left = 0;  // that are to be told
+    int left = 0;  // The number of later batches that may still receive `why`.
   };
   std::vector<Refused>::iterator Find(ProducerId producer);
 
-  std::vector<Refused> refused_;  // the oldest first
+  std::vector<Refused> refused_;  // The oldest entry comes first.
 };
 
 }  // namespace dohle::replica

@@ -20,7 +20,7 @@ ProducerSequence BatchOf(ProducerId producer, int32_t base_sequence = 0, int16_t
   return {producer, ProducerEpoch(epoch), base_sequence};
 }
 
-TEST(RefusedProducersTest, TellsThoseBehindAndNoMore) {
+TEST(RefusedProducersTest, ReturnsErrorForAtMostFourLaterBatches) {
   RefusedProducers refused;
   EXPECT_TRUE(refused.TakeReason(kProducer).ok());
   refused.Note(BatchOf(kProducer), absl::ResourceExhaustedError("full"));
@@ -30,7 +30,7 @@ TEST(RefusedProducersTest, TellsThoseBehindAndNoMore) {
   EXPECT_TRUE(refused.empty());
 }
 
-TEST(RefusedProducersTest, TheLastReasonCounts) {
+TEST(RefusedProducersTest, ReturnsMostRecentError) {
   RefusedProducers refused;
   refused.Note(BatchOf(kProducer), absl::ResourceExhaustedError("full"));
   refused.Note(BatchOf(kProducer), absl::UnavailableError("too few"));
@@ -40,7 +40,7 @@ TEST(RefusedProducersTest, TheLastReasonCounts) {
   EXPECT_TRUE(refused.TakeReason(kProducer).ok());
 }
 
-TEST(RefusedProducersTest, KeepsAFew) {
+TEST(RefusedProducersTest, LimitsNumberOfProducers) {
   RefusedProducers refused;
   for (int i = 0; i < 1000; ++i) refused.Note(BatchOf(ProducerId(i)), absl::UnavailableError("too few"));
   EXPECT_EQ(refused.size(), 64);
@@ -48,7 +48,7 @@ TEST(RefusedProducersTest, KeepsAFew) {
   EXPECT_TRUE(absl::IsUnavailable(refused.TakeReason(ProducerId(999))));
 }
 
-TEST(RefusedProducersTest, WhatComesBehindTheFirst) {
+TEST(RefusedProducersTest, ReturnsErrorOnlyForBatchesAfterFirstRejectedOne) {
   RefusedProducers refused;
   EXPECT_TRUE(refused.TakeReasonBefore(BatchOf(kProducer, 5)).ok());
   refused.Note(BatchOf(kProducer, 5), absl::UnavailableError("too few"));
@@ -85,7 +85,7 @@ class RefusedByPartitionTest : public ::testing::Test {
     loaded.log = *storage::Log::Open(options);
     partition_ = std::make_shared<Partition>(NodeId(1), std::move(loaded), Offset(0), env.blocking_pool);
   }
-  // Partitions don't outlive the chains that use them.
+  // The crash destroys the suspended coroutines while their partition still exists.
   ~RefusedByPartitionTest() override { node_.Crash(env::SimNode::Death::kProcess); }
 
   template <typename T>
@@ -113,7 +113,7 @@ class RefusedByPartitionTest : public ::testing::Test {
   std::shared_ptr<Partition> partition_;
 };
 
-TEST_F(RefusedByPartitionTest, BehindAFullDisk) {
+TEST_F(RefusedByPartitionTest, LaterBatchGetsDiskFullError) {
   Lead();
   ASSERT_TRUE(Send(0).ok());
   node_.disk().set_capacity(0);
@@ -129,8 +129,9 @@ TEST_F(RefusedByPartitionTest, BehindAFullDisk) {
       << "nothing was refused before";
 }
 
-// A log that knows nothing of a producer takes any sequence: 0 and 1 would be out of order then.
-TEST_F(RefusedByPartitionTest, BehindTheFirstBatchesOfAProducer) {
+// A log accepts any sequence number from an unknown producer. If it accepted 2, then 0 and 1 would be out of
+// order.
+TEST_F(RefusedByPartitionTest, LaterBatchOfUnknownProducerIsRejected) {
   Lead();
   node_.disk().set_capacity(0);
   EXPECT_TRUE(absl::IsResourceExhausted(Send(0).status()));
@@ -144,7 +145,7 @@ TEST_F(RefusedByPartitionTest, BehindTheFirstBatchesOfAProducer) {
   }
 }
 
-TEST_F(RefusedByPartitionTest, AProducerThatHasExpiredGoesOnWhereItWas) {
+TEST_F(RefusedByPartitionTest, ExpiredProducerContinuesItsSequence) {
   Lead();
   node_.disk().set_capacity(0);
   EXPECT_TRUE(absl::IsResourceExhausted(Send(40).status()));
@@ -156,7 +157,7 @@ TEST_F(RefusedByPartitionTest, AProducerThatHasExpiredGoesOnWhereItWas) {
   }
 }
 
-TEST_F(RefusedByPartitionTest, BehindAnAnswerOfANodeThatDidNotLeadYet) {
+TEST_F(RefusedByPartitionTest, LaterBatchGetsNotLeaderError) {
   Lead();
   ASSERT_TRUE(Send(0).ok());
   Lead(/*leader=*/2, /*epoch=*/1);

@@ -1,4 +1,4 @@
-// Lets one line into the log where a thousand requests fail alike, and counts the others. Any thread.
+// Limits a repeated log message to one per interval, and counts the suppressed messages. It is thread-safe.
 #pragma once
 
 #include <atomic>
@@ -13,8 +13,8 @@ class RepeatLimit {
  public:
   explicit RepeatLimit(absl::Duration interval) : interval_ms_(absl::ToInt64Milliseconds(interval)) {}
 
-  // How many were kept back since the last one that was let in; nothing if this one is kept back too.
-  // `now_ms`: of a clock that doesn't go back.
+  // Returns nothing if the caller should suppress its message. Otherwise, it returns the number of messages
+  // that were suppressed since the last one was logged. `now_ms` must come from a monotonic clock.
   std::optional<uint64_t> Admit(int64_t now_ms) {
     int64_t due_ms = due_ms_.load(std::memory_order_relaxed);
     const bool admitted = now_ms >= due_ms && due_ms_.compare_exchange_strong(due_ms, now_ms + interval_ms_);

@@ -1,4 +1,5 @@
-// What the checkpoints say of a log goes with it: the next one of its name may be another topic's.
+// Tests that a log's checkpoint entries are removed with the log, because the next log with the same name may
+// belong to another topic.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -27,7 +28,7 @@ class ReplicaCheckpointsTest : public ReplicaSetTest {
   }
 };
 
-TEST_F(ReplicaCheckpointsTest, ATopicThatIsMadeAnewInheritsNone) {
+TEST_F(ReplicaCheckpointsTest, RecreatedTopicInheritsNoCheckpoints) {
   CompactTopics();
   Publish(true);
   for (int i = 0; i < 2; ++i) Assign(i, {kSelf}, kSelf);
@@ -49,7 +50,7 @@ TEST_F(ReplicaCheckpointsTest, ATopicThatIsMadeAnewInheritsNone) {
   EXPECT_EQ(Summary(0, kAgain).log_end_offset, Offset(3));
 }
 
-TEST_F(ReplicaCheckpointsTest, NorDoesOneThatIsMadeAnewWhileTheBrokerIsDown) {
+TEST_F(ReplicaCheckpointsTest, TopicRecreatedWhileBrokerIsDownInheritsNoCheckpoints) {
   Publish(true);
   Assign(0, {kSelf}, kSelf);
   Publish();
@@ -68,8 +69,8 @@ TEST_F(ReplicaCheckpointsTest, NorDoesOneThatIsMadeAnewWhileTheBrokerIsDown) {
   EXPECT_EQ(Summary(0, kAgain).log_end_offset, Offset(3));
 }
 
-// A follower that was to begin anew where its leader does.
-TEST_F(ReplicaCheckpointsTest, ALogThatGotNoFilesAnyMoreLeavesNone) {
+// The follower fails to create its files when it restarts its log at the leader's log start offset.
+TEST_F(ReplicaCheckpointsTest, DeletedLogWithoutFilesLeavesNoCheckpoints) {
   Publish(true);
   Assign(0, {kSelf, kTwo}, kSelf);
   Publish();
@@ -77,7 +78,7 @@ TEST_F(ReplicaCheckpointsTest, ALogThatGotNoFilesAnyMoreLeavesNone) {
   ASSERT_TRUE(Run(replicas_->WriteCheckpoints()).ok());
   Assign(0, {kSelf, kTwo}, kTwo);
   Publish();
-  // In the way of its first file, and not empty.
+  // This non-empty directory blocks the creation of the first file.
   const std::string obstacle = Path() + "/t-0/00000000000000000040.log";
   ASSERT_TRUE(directory_.file_system().CreateDirectories(obstacle + "/x").ok());
   EXPECT_FALSE(Run(Find(0)->RestartAt(Summary(0).leader_epoch, Offset(40))).ok());

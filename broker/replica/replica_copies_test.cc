@@ -1,4 +1,4 @@
-// Logs that are copied whole: apart from the others, and counted apart.
+// Tests that replicas that copy a whole log are fetched, throttled and counted separately from the others.
 #include "broker/replica/replica_fetchers.h"
 
 #include "broker/replica/test_replica_fetchers.h"
@@ -6,7 +6,7 @@
 namespace dohle::replica {
 namespace {
 
-TEST_F(ReplicaFetchersTest, CopiesHoldNobodyUpThatHasCaughtUp) {
+TEST_F(ReplicaFetchersTest, FullCopiesUseSeparateFetcherUntilCaughtUp) {
   const auto placed = [this] {
     std::map<int, size_t> partitions;
     for (const FetcherView& fetcher : Get(Fetchers().Health()).fetchers)
@@ -23,7 +23,8 @@ TEST_F(ReplicaFetchersTest, CopiesHoldNobodyUpThatHasCaughtUp) {
   EXPECT_EQ(placed(), (std::map<int, size_t>{{0, 1}, {1, 1}}));
   EXPECT_LT(End(0), leader_logs_[0]->log_end_offset());
   EXPECT_TRUE(CatchesUp(0));
-  AppendTo(*leader_logs_[0], LeaderEpoch(0), 1);  // the last answer may have been a full one
+  // The last response may have been full, in which case the copy does not count as complete yet.
+  AppendTo(*leader_logs_[0], LeaderEpoch(0), 1);
   EXPECT_TRUE(CatchesUp(0));
   world_.RunFor(absl::Milliseconds(20));
   EXPECT_EQ(placed(), (std::map<int, size_t>{{0, 2}, {1, 0}}));
@@ -33,7 +34,7 @@ TEST_F(ReplicaFetchersTest, CopiesHoldNobodyUpThatHasCaughtUp) {
   }
 }
 
-TEST_F(ReplicaFetchersTest, ManyCopiesBeginNoFasterThanTheThrottle) {
+TEST_F(ReplicaFetchersTest, ManyCopiesStartNoFasterThanThrottle) {
   Throttle(100'000);
   counters_.bytes = registry_.AddCounter("fetched", "");
   options_.plan.partition_max_bytes = 5000;
@@ -45,7 +46,7 @@ TEST_F(ReplicaFetchersTest, ManyCopiesBeginNoFasterThanTheThrottle) {
   }
   Follow(all, 0, kLeader, /*copies=*/true);
   world_.RunFor(absl::Milliseconds(300));
-  // What is made up for of the past, and an answer.
+  // The limit includes the initial burst and one response.
   EXPECT_LE(counters_.bytes.Value(), 30'000 + 10'000 + 5000);
   EXPECT_GE(counters_.bytes.Value(), 20'000);
   const double left_s =
@@ -55,7 +56,7 @@ TEST_F(ReplicaFetchersTest, ManyCopiesBeginNoFasterThanTheThrottle) {
   EXPECT_NEAR(absl::ToDoubleSeconds(world_.now() - began), left_s, 0.1 * left_s);
 }
 
-TEST_F(ReplicaFetchersTest, WhatIsWrittenAllTheTimeLeavesCopiesTheirRate) {
+TEST_F(ReplicaFetchersTest, InSyncTrafficDoesNotConsumeQuota) {
   Throttle(10'000);
   options_.plan.partition_max_bytes = 1000;
   AppendTo(Lead(0), LeaderEpoch(0), 1);
@@ -73,7 +74,7 @@ TEST_F(ReplicaFetchersTest, WhatIsWrittenAllTheTimeLeavesCopiesTheirRate) {
   EXPECT_TRUE(CatchesUp(1, absl::Seconds(1))) << "5 kB at 10 kB a second";
 }
 
-TEST_F(ReplicaFetchersTest, WhatAReassignmentCopiesIsCountedApart) {
+TEST_F(ReplicaFetchersTest, CountsReassignmentBytesSeparately) {
   counters_.bytes = registry_.AddCounter("fetched", "");
   counters_.reassignment_bytes = registry_.AddCounter("reassigned", "");
   for (int i = 0; i < 2; ++i) AppendTo(Lead(i), LeaderEpoch(0), 10);

@@ -16,13 +16,16 @@ using kafka::FetchResponse;
 
 constexpr int64_t kFirstReconnectMs = 20;
 constexpr int kMostDoublings = 16;
-// How often at most newcomers may break off a fetch that waits: each costs a session.
+// The minimum interval between two fetches that are aborted for new partitions. Each abort discards the fetch
+// session.
 constexpr int64_t kBreakOffIntervalMs = 200;
 
-// At least so many make up the rate of a throttle.
+// A throttled fetcher limits its response size, so that it needs at least this many responses per second to
+// reach the rate.
 constexpr int64_t kThrottledAnswersPerSecond = 20;
 
-// A leader that lost power answers nobody; one that is back at the same address hears of the next attempt.
+// A host that has lost power does not reject connections. The timeout is short, so that a new attempt reaches
+// the leader soon after it has returned at the same address.
 constexpr absl::Duration kConnectTimeout = absl::Seconds(2);
 
 constexpr int16_t k35Iv0 = 9, k35Iv1 = 10, k37Iv4 = 19, k39Iv0 = 21, k40Iv3 = 25, k41Iv1 = 27, k42Iv1 = 29;
@@ -57,7 +60,7 @@ ReplicaFetcher::ReplicaFetcher(FetcherCommons& commons, env::Executor& executor,
 int64_t ReplicaFetcher::NowMs() const { return executor_.clock().Now().nanoseconds() / 1'000'000; }
 int64_t ReplicaFetcher::WallTimeMs() const { return executor_.clock().WallTimeMs(); }
 
-// ---- from other threads
+// ---- Calls from other threads
 
 void ReplicaFetcher::Start() {
   executor_.Post([self = shared_from_this()] {
@@ -104,7 +107,7 @@ env::Task<FetcherView> ReplicaFetcher::View() {
   co_return std::move(*view);
 }
 
-// ---- changes
+// ---- Changes of the partitions
 
 void ReplicaFetcher::Accept(std::vector<Change> changes) {
   const bool newcomers =
@@ -142,7 +145,8 @@ env::Task<void> ReplicaFetcher::TakeOverChanges() {
       const TopicIdPartition key{change.partition->topic_id(), change.partition->name().partition};
       FetchPosition position;
       if (change.follow) position = co_await change.partition->FollowPosition();
-      // The change of the newer epoch is on its way, perhaps to another fetcher: two must not follow.
+      // The change for the newer epoch is still to come, and it may go to another fetcher. This stale change
+      // is skipped, so that two fetchers never replicate the same partition.
       if (change.leader_epoch != kNoLeaderEpoch && position.leader_epoch > change.leader_epoch) continue;
       if (position.leader == leader_) {
         plan_.Follow(key, position);
@@ -166,7 +170,7 @@ env::Task<void> ReplicaFetcher::WaitForChange(std::optional<int64_t> until_ms) {
   change_ = nullptr;
 }
 
-// ---- the loop
+// ---- The fetch loop
 
 env::Task<void> ReplicaFetcher::Run(std::shared_ptr<ReplicaFetcher> self) {
   ReplicaFetcher& me = *self;
@@ -185,7 +189,8 @@ env::Task<void> ReplicaFetcher::Run(std::shared_ptr<ReplicaFetcher> self) {
     }
     const BrokerEpoch broker_epoch = me.options_.broker_epoch();
     if (broker_epoch < BrokerEpoch(0)) {
-      // A leader couldn't tell this life of the broker from the one before.
+      // Without a broker epoch, the leader could not distinguish this process from the previous one
+      // (KIP-903).
       co_await me.WaitForChange(std::nullopt);
       continue;
     }
@@ -211,7 +216,7 @@ void ReplicaFetcher::Ended() {
   if (--running_ == 0 && stopped_) ended_->Set(true);
 }
 
-// Aside, so that neither changes nor a stop have to wait for a host that doesn't answer.
+// Connects in a separate coroutine, so that an unresponsive host delays neither changes nor Stop().
 void ReplicaFetcher::Connect() {
   connection_ = nullptr;
   plan_.NoteLost();
@@ -340,7 +345,8 @@ env::Task<void> ReplicaFetcher::Append(TopicIdPartition key, FetchVerdict verdic
   plan_.MoveTo(key, position, Offset(data.high_watermark));
   if (commons_.quota != nullptr && commons_.quota->IsThrottled(partition->name()))
     Throttle(key, records.size());
-  // The high watermark alone doesn't tell: it stands while too few are in sync, and the log grows on.
+  // A lag of zero does not prove that the copy is complete, because the high watermark stalls while too few
+  // replicas are in sync, although the log keeps growing. The response must also be far from full.
   const bool last = records.size() < static_cast<size_t>(options_.plan.partition_max_bytes) / 2;
   if (copies_ && last && plan_.lag(key) == 0) co_await commons_.end_copy(id(), partition);
 }
@@ -353,7 +359,8 @@ env::Task<Status> ReplicaFetcher::AppendTo(Partition& partition, LeaderEpoch lea
                                  Offset(data.log_start_offset), WallTimeMs());
 }
 
-// An answer is paid for afterwards. The first ones come from all leaders at once.
+// The quota is charged only after a response has arrived. The first responses arrive from all leaders at
+// once, so their size is limited.
 int32_t ReplicaFetcher::MostBytes() const {
   if (!copies_ || commons_.quota == nullptr) return INT32_MAX;
   const int64_t share = commons_.quota->bytes_per_second() / kThrottledAnswersPerSecond;
@@ -362,7 +369,9 @@ int32_t ReplicaFetcher::MostBytes() const {
 
 void ReplicaFetcher::Throttle(const TopicIdPartition& key, size_t bytes) {
   const bool caught_up = plan_.lag(key) == 0;
-  if (caught_up && !copies_) return;  // what is written all the time leaves copies their rate
+  // The regular traffic of a replica that has caught up is not charged, so that full copies get the whole
+  // rate.
+  if (caught_up && !copies_) return;
   const int64_t now_ms = NowMs();
   const int64_t free_at_ms = commons_.quota->Record(bytes, now_ms);
   if (free_at_ms <= now_ms || caught_up) return;
@@ -372,7 +381,8 @@ void ReplicaFetcher::Throttle(const TopicIdPartition& key, size_t bytes) {
 void ReplicaFetcher::NoteFailure(const TopicIdPartition& key, const Partition& partition,
                                  LeaderEpoch leader_epoch, std::string_view what, const Status& why) {
   if (absl::IsFailedPrecondition(why)) {
-    // It follows nobody in that epoch any more: the change is on its way here.
+    // The replica is no longer a follower in this epoch. The fetcher will receive the corresponding change
+    // soon.
     plan_.Fail(key, leader_epoch);
     return;
   }
@@ -389,7 +399,7 @@ void ReplicaFetcher::NoteFailure(const TopicIdPartition& key, const Partition& p
 }
 
 void ReplicaFetcher::NoteRefusal(const TopicIdPartition& key, const FetchVerdict& verdict) {
-  // Expected while leaders change hands.
+  // A few errors are normal during a leader change.
   if (plan_.attempts(key) <= 3) return;
   const auto kept_back = refusals_.Admit(NowMs());
   if (!kept_back) return;

@@ -1,11 +1,12 @@
-// Follows one leader broker: fetches over one connection what it leads and this broker has replicas of, and
-// appends it. What to ask for and what to make of answers is FetchPlan's; here it is done.
+// Replicates partitions from one leader over one connection. FetchPlan decides what to request and how to
+// handle the responses, and this class performs the I/O.
 //
-// One fetch is under way at a time, as the order of a session demands; the next one leaves as soon as the
-// records of the last are appended. Logs that have to be mended (truncated, or begun anew) are mended aside.
-// Partitions that come while a fetch waits at the leader break it off: they would wait for as long as it.
+// Only one fetch is in flight at a time, as a fetch session requires. The next fetch is sent as soon as the
+// records of the previous one are appended. Logs that must be truncated or reset are handled by a separate
+// coroutine, so that they do not delay the other partitions. If a partition is added while a fetch is waiting
+// at the leader, that fetch is aborted, so that the new partition does not have to wait for it.
 //
-// Everything runs on one executor; the public methods may be called from any thread.
+// The fetcher runs on one executor. Its public methods may be called from any thread.
 #pragma once
 
 #include <cstdint>
@@ -34,75 +35,86 @@ struct FetcherOptions {
   FetchPlanOptions plan;
   int fetchers_per_leader = 1;                        // num.replica.fetchers
   absl::Duration socket_timeout = absl::Seconds(30);  // replica.socket.timeout.ms
-  uint64_t max_batch_bytes = uint64_t{100} << 20;     // socket.request.max.bytes: what a batch can have
-  // Each may be called from any thread.
-  std::function<std::optional<env::Endpoint>(NodeId leader)> endpoint_of;  // as the metadata has it now
-  // Of this broker; -1: none yet, and nothing is fetched until ReplicaFetchers::LookAgain.
+  // socket.request.max.bytes, which no batch can exceed.
+  uint64_t max_batch_bytes = uint64_t{100} << 20;
+  // The following callbacks must be thread-safe.
+  //
+  // Returns the address of `leader` in the current metadata.
+  std::function<std::optional<env::Endpoint>(NodeId leader)> endpoint_of;
+  // Returns the epoch of this broker, or -1 if it is not registered yet. In that case, nothing is fetched
+  // until ReplicaFetchers::LookAgain() is called.
   std::function<BrokerEpoch()> broker_epoch;
-  std::function<int16_t()> metadata_version;                        // its level
-  std::function<env::Task<Status>(DirectoryId)> write_checkpoints;  // ReplicaSet::WriteCheckpoints
-  // The connection to a leader was lost or couldn't be made, each time; and: it has answered. May be null.
+  // Returns the feature level of metadata.version.
+  std::function<int16_t()> metadata_version;
+  // Calls ReplicaSet::WriteCheckpoints() for a directory.
+  std::function<env::Task<Status>(DirectoryId)> write_checkpoints;
+  // `lost_leader` is called whenever a connection to a leader fails or is lost, and `heard_leader` is called
+  // for every fetch response. Both may be null.
   std::function<void(NodeId leader)> lost_leader;
   std::function<void(NodeId leader)> heard_leader;
 };
 
-// Of all fetchers of this broker. Any thread.
+// The counters that all fetchers of this broker share. They are thread-safe.
 struct FetcherCounters {
-  metrics::Counter bytes;               // of records that were fetched
-  metrics::Counter reassignment_bytes;  // … for replicas that a reassignment adds here
+  metrics::Counter bytes;               // The bytes of all fetched records.
+  metrics::Counter reassignment_bytes;  // The part of `bytes` for replicas that a reassignment is adding.
 };
 
-// What the fetchers of a broker have in common.
+// The state that all fetchers of a broker share.
 struct FetcherCommons {
-  using FetcherId = std::pair<NodeId, int>;  // the leader, and which of its fetchers
+  using FetcherId = std::pair<NodeId, int>;  // The leader and the index among its fetchers.
 
   FetcherOptions options;
   env::Transport& transport;
   FetcherCounters counters;
-  ReplicationQuota* quota = nullptr;  // of the follower's side; may be null
-  // One that copies has copied all that there was; asked by that fetcher.
+  ReplicationQuota* quota = nullptr;  // The follower's replication quota. It may be null.
+  // A fetcher for full copies calls this when `partition` has caught up, so that it moves to a regular
+  // fetcher.
   std::function<env::Task<void>(FetcherId from, std::shared_ptr<Partition>)> end_copy;
 };
 
+// A snapshot of one fetcher, for metrics.
 struct FetcherView {
   NodeId leader;
   int index = 0;
   size_t partitions = 0;
   size_t failed_partitions = 0;
   int64_t max_lag = 0;
-  int64_t requests = 0;  // since the fetcher began
+  int64_t requests = 0;  // The number of completed fetches since the fetcher was started.
   int64_t bytes = 0;
-  std::vector<std::pair<TopicPartition, int64_t>> lags;  // those that are known
+  std::vector<std::pair<TopicPartition, int64_t>> lags;  // The lag of each partition for which it is known.
 };
 
 class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
  public:
-  // Both outlive the fetcher's coroutines: see Stop.
-  // `copies`: replicas are here only until they have caught up.
+  // `commons` and `executor` must stay valid until Stop() has completed. If `copies` is true, the fetcher
+  // serves replicas that copy a whole log, and keeps each of them only until it has caught up.
   ReplicaFetcher(FetcherCommons& commons, env::Executor& executor, NodeId leader, int index, bool copies);
 
   FetcherCommons::FetcherId id() const { return {leader_, index_}; }
 
-  void Start();  // once
+  // Starts the fetch loop. It must be called only once.
+  void Start();
   struct Change {
     std::shared_ptr<Partition> partition;
-    bool follow = false;  // false: it follows another leader, or none
+    bool follow = false;  // False if this fetcher should stop fetching the partition.
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
   };
-  // The partition's leadership is set already: what is followed is asked of it.
+  // Adds or removes partitions asynchronously. Partition::SetLeadership() must have been called before,
+  // because the fetcher reads the leader and the fetch position from the partition.
   void Take(std::vector<Change> changes);
-  // Ends when nothing of it runs any more.
+  // Stops the fetcher and waits until all its work has ended.
   env::Task<void> Stop();
   env::Task<FetcherView> View();
 
  private:
-  // A log that the leader's answer showed to be in need.
+  // A log that must be truncated or reset because of the leader's response.
   struct Mend {
     TopicIdPartition key;
     std::shared_ptr<Partition> partition;
     FetchPosition before;
     FetchVerdict verdict;
-    // kFindOffsets: of the leader.
+    // The leader's offsets. They are requested only for FetchVerdict::Kind::kFindOffsets.
     Offset log_start_offset{-1};
     Offset log_end_offset{-1};
   };
@@ -125,22 +137,25 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
                          const kafka::FetchResponse::PartitionData& data);
   env::Task<Status> AppendTo(Partition& partition, LeaderEpoch leader_epoch,
                              const kafka::FetchResponse::PartitionData& data);
-  // The leader's log may start in the middle of a batch: one that has nothing of the leader's is to begin
-  // with that batch. kInvalidArgument if it isn't so.
+  // Restarts the log at the base offset of the first fetched batch. This is needed if the leader's log start
+  // offset is in the middle of that batch and this log has no records in common with the leader's. Returns
+  // kInvalidArgument in any other situation.
   env::Task<Status> BeginWithin(Partition& partition, LeaderEpoch leader_epoch,
                                 const kafka::FetchResponse::PartitionData& data);
   void NoteFailure(const TopicIdPartition& key, const Partition& partition, LeaderEpoch leader_epoch,
                    std::string_view what, const Status& why);
   void NoteRefusal(const TopicIdPartition& key, const FetchVerdict& verdict);
   void Throttle(const TopicIdPartition& key, size_t bytes);
-  int32_t MostBytes() const;  // of an answer
+  // Returns the size limit that the quota imposes on a response.
+  int32_t MostBytes() const;
   env::Task<void> MendLogs(std::vector<Mend> mends);
-  // Writes the checkpoints that truncated logs in the directory owe (Partition::owed_checkpoint), if any.
+  // Writes the checkpoints of `directory` if a truncated log needs that (see Partition::owed_checkpoint()).
   env::Task<Status> PayCheckpoints(DirectoryId directory);
   env::Task<Status> FindOffsets(std::vector<Mend>& mends);
   env::Task<Status> ListOffsets(std::vector<Mend>& mends, int64_t timestamp);
   env::Task<StatusOr<Truncation>> MendLog(const Mend& mend);
-  int64_t NowMs() const;  // monotonic
+  // Returns the monotonic time.
+  int64_t NowMs() const;
   int64_t WallTimeMs() const;
 
   FetcherCommons& commons_;
@@ -152,8 +167,8 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
 
   FetchPlan plan_;
   absl::flat_hash_map<TopicIdPartition, std::shared_ptr<Partition>> partitions_;
-  std::vector<Change> changes_;  // not taken over yet
-  std::vector<Mend> mends_;      // not begun yet
+  std::vector<Change> changes_;  // The changes that have not been applied yet.
+  std::vector<Mend> mends_;      // The truncations that have not been started yet.
   std::unique_ptr<kafka::client::BrokerConnection> connection_;
   int connect_failures_ = 0;
   int64_t connect_at_ms_ = 0;
@@ -169,14 +184,14 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   int64_t requests_ = 0;
   int64_t bytes_ = 0;
   uint64_t quota_version_ = 0;  // The ReplicationQuota::version() for which the delays in `plan_` are valid.
-  std::shared_ptr<env::OneShot<bool>> change_;  // while it waits for one
+  std::shared_ptr<env::OneShot<bool>> change_;  // It is set while the loop waits in WaitForChange().
   const std::shared_ptr<env::OneShot<bool>> ended_ = std::make_shared<env::OneShot<bool>>();
   RepeatLimit refusals_{absl::Seconds(10)};
   RepeatLimit failures_{absl::Seconds(10)};
 };
 
-// The versions of Fetch and ListOffsets that replicas speak at a level of metadata.version, as Kafka's do:
-// every member speaks them.
+// These functions return the versions of Fetch and ListOffsets that replicas use at a level of
+// metadata.version. They are the same as in Kafka, so every broker of the cluster supports them.
 int16_t ReplicaFetchVersion(int16_t metadata_version);
 int16_t ReplicaListOffsetsVersion(int16_t metadata_version);
 

@@ -1,4 +1,4 @@
-// What a fetcher does with logs that aren't a beginning of the leader's.
+// Implements the methods of ReplicaFetcher that truncate or reset a log that is not a prefix of the leader's.
 #include <algorithm>
 #include <map>
 
@@ -16,9 +16,10 @@ using kafka::ListOffsetsRequest;
 using kafka::ListOffsetsResponse;
 using Kind = FetchVerdict::Kind;
 
-constexpr int64_t kLatest = -1, kEarliest = -2;  // ListOffsets' timestamps
-// A leader that finds us out of range again and again, though our end lies within its log, has nothing of
-// our last epoch or an older one: then none of what we have is of its log.
+constexpr int64_t kLatest = -1, kEarliest = -2;  // The special timestamps of ListOffsets.
+// If the leader keeps returning OFFSET_OUT_OF_RANGE although the fetch offset is within its log, it knows
+// neither the follower's last epoch nor an older one. The logs then have nothing in common, so the follower
+// discards its log after this many errors.
 constexpr int kMostOutOfRange = 3;
 
 bool SameTail(const FetchPosition& a, const FetchPosition& b) {
@@ -68,6 +69,7 @@ env::Task<void> ReplicaFetcher::MendLogs(std::vector<Mend> mends) {
       continue;
     }
     const FetchPosition position = co_await mend->partition->FollowPosition();
+    // If the log has not changed, the same fetch would fail again, so it is retried with backoff.
     if (position.leader == leader_ && !SameTail(position, mend->before)) {
       plan_.MoveTo(mend->key, position, kNoOffset);
     } else {
@@ -76,7 +78,7 @@ env::Task<void> ReplicaFetcher::MendLogs(std::vector<Mend> mends) {
   }
 }
 
-// One writing pays for all: after a leader's fall thousands of logs may have been truncated.
+// One write covers all partitions in the directory, because a leader failure can truncate thousands of logs.
 env::Task<Status> ReplicaFetcher::PayCheckpoints(DirectoryId directory) {
   std::vector<std::pair<std::shared_ptr<Partition>, uint64_t>> owing;
   for (const auto& [key, partition] : partitions_) {
@@ -141,7 +143,8 @@ env::Task<Status> ReplicaFetcher::BeginWithin(Partition& partition, LeaderEpoch 
   const storage::BatchHeader first = storage::DecodeBatchHeader(records.data());
   const bool within =
       first.base_offset < position.fetch_offset && first.last_offset() >= position.fetch_offset;
-  // What lies below the leader's beginning would go anyway.
+  // The local records may be discarded if they are all below the leader's log start offset, because they
+  // would be deleted anyway.
   const Offset leader_start(data.log_start_offset);
   const bool nothing_in_common =
       position.log_start_offset == position.fetch_offset || leader_start >= position.fetch_offset;

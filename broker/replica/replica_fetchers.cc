@@ -6,7 +6,7 @@
 namespace dohle::replica {
 namespace {
 
-// Spreads a topic's partitions; the same in every run, unlike absl::Hash.
+// Distributes a topic's partitions over the fetchers. Unlike absl::Hash, the result is the same in every run.
 int FetcherIndex(const TopicIdPartition& key, int fetchers) {
   const auto& bytes = key.topic_id.bytes();
   return static_cast<int>((static_cast<uint32_t>(key.partition.value()) + bytes[14] + bytes[3]) %
@@ -38,7 +38,7 @@ std::shared_ptr<ReplicaFetcher> ReplicaFetchers::FetcherOf(const Change& change,
 }
 
 env::Task<void> ReplicaFetchers::Follow(std::vector<Change> changes) {
-  // By what doesn't change from run to run.
+  // The map is ordered by fetcher id and not by address, so that simulations are reproducible.
   std::map<FetcherId, std::vector<ReplicaFetcher::Change>> by_fetcher;
   env::LaneGuard in_lane = co_await lane_.Enter();
   if (stopped_) co_return;
@@ -62,7 +62,8 @@ env::Task<void> ReplicaFetchers::EndCopy(FetcherId from, std::shared_ptr<Partiti
   const auto found = placement_.find(key);
   if (stopped_ || found == placement_.end()) co_return;
   Placement& place = found->second;
-  // By now it may follow another leader, or be gone, and another replica of its name be copied.
+  // The partition may have a new leader by now, or it may have been replaced by a new replica with the same
+  // name.
   if (place.fetcher->id() != from || place.partition != partition.get()) co_return;
   place.fetcher->Take({{partition, false}});
   place.fetcher = FetcherOf({partition, from.first, false}, key);

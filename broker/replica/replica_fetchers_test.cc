@@ -5,7 +5,7 @@
 namespace dohle::replica {
 namespace {
 
-TEST_F(ReplicaFetchersTest, CopiesWhatTheLeaderHasAndGets) {
+TEST_F(ReplicaFetchersTest, ReplicatesExistingAndNewRecords) {
   for (int i = 0; i < 3; ++i) AppendTo(Lead(i), LeaderEpoch(0), 10 + i);
   Follow({0, 1, 2});
   for (int i = 0; i < 3; ++i) EXPECT_TRUE(CatchesUp(i)) << i;
@@ -13,7 +13,7 @@ TEST_F(ReplicaFetchersTest, CopiesWhatTheLeaderHasAndGets) {
   EXPECT_EQ(leader_.follower.replica_epoch, 55);
   AppendTo(*leader_logs_[1], LeaderEpoch(0), 5);
   EXPECT_TRUE(CatchesUp(1, absl::Milliseconds(100)));
-  // The leader learns of it, and what it then says is committed gets here.
+  // The leader learns the follower's new offset, and the follower then receives the new high watermark.
   EXPECT_TRUE(
       world_.RunUntil([&] { return leader_.led[Key(1)].fetched_to == Offset(16); }, absl::Milliseconds(100)));
   leader_.led[Key(1)].high_watermark = Offset(16);
@@ -54,25 +54,25 @@ TEST_F(ReplicaFetchersTest, SurvivesTheLossOfConnectionsAndSessions) {
   EXPECT_EQ(leader_.full_fetches, 1 + 4 + 3);
 }
 
-TEST_F(ReplicaFetchersTest, ALeaderThatIsAwayIsTriedUntilItIsBack) {
+TEST_F(ReplicaFetchersTest, RetriesUntilLeaderIsReachable) {
   AppendTo(Lead(0), LeaderEpoch(0), 3);
   endpoints_[kLeader] = std::nullopt;
   Follow({0});
   world_.RunFor(absl::Seconds(20));
-  endpoints_[kLeader] = env::Endpoint{"leader", 1};  // nobody listens
+  endpoints_[kLeader] = env::Endpoint{"leader", 1};  // Nothing listens on this port.
   world_.RunFor(absl::Seconds(20));
   EXPECT_EQ(leader_.broker.connections, 0);
   endpoints_[kLeader] = env::Endpoint{"leader", kPort};
   EXPECT_TRUE(CatchesUp(0, absl::Seconds(2)));
 }
 
-TEST_F(ReplicaFetchersTest, AHostThatAnsweredNothingIsAskedAgainSoon) {
+TEST_F(ReplicaFetchersTest, ReconnectsSoonToUnresponsiveHost) {
   options_.socket_timeout = absl::Seconds(30);
   AppendTo(Lead(0), LeaderEpoch(0), 3);
   world_.network().CutBothWays("leader", "follower");
   Follow({0});
   world_.RunFor(absl::Seconds(20));
-  world_.network().ResetConnections("leader", "follower");  // what was on its way never comes
+  world_.network().ResetConnections("leader", "follower");  // This drops the packets in flight.
   world_.network().HealAll();
   EXPECT_TRUE(CatchesUp(0, absl::Seconds(4)));
 }
@@ -82,7 +82,7 @@ TEST_F(ReplicaFetchersTest, FollowsTheNextLeader) {
   AppendTo(Lead(1), LeaderEpoch(0), 3);
   Follow({0, 1});
   EXPECT_TRUE(CatchesUp(0) && CatchesUp(1));
-  // A host that swallows everything must neither hold up changes nor the end.
+  // A host that drops all packets must delay neither leadership changes nor the shutdown.
   world_.network().CutBothWays("follower", "other");
   Follow({0}, 1, NodeId(3));
   world_.RunFor(absl::Seconds(1));
@@ -100,7 +100,7 @@ TEST_F(ReplicaFetchersTest, FollowsTheNextLeader) {
   EXPECT_EQ(leader_.led[Key(1)].asked, asked_one);
 }
 
-TEST_F(ReplicaFetchersTest, WhatJoinsDoesNotWaitForALongPoll) {
+TEST_F(ReplicaFetchersTest, NewPartitionDoesNotWaitForLongPoll) {
   leader_.broker.delay = absl::Milliseconds(500);
   Lead(0);
   Follow({0});
@@ -113,7 +113,7 @@ TEST_F(ReplicaFetchersTest, WhatJoinsDoesNotWaitForALongPoll) {
   leader_.broker.delay = absl::Milliseconds(500);
   world_.RunFor(absl::Milliseconds(10));
   leader_.broker.delay = absl::ZeroDuration();
-  // Not too often: a session is thrown away for it.
+  // Aborting a fetch discards the session, so the second abort is delayed.
   Follow({2});
   EXPECT_TRUE(CatchesUp(2, absl::Milliseconds(220)));
 }
@@ -131,8 +131,8 @@ TEST_F(ReplicaFetchersTest, AnIdleClusterIsCheap) {
   EXPECT_EQ(leader_.max_wait_ms, 500);
 }
 
-// What the replica has that the leader hasn't goes, epoch by epoch.
-TEST_F(ReplicaFetchersTest, CutsOffWhatTheLeaderDoesNotHave) {
+// The records that the leader does not have are truncated one epoch at a time.
+TEST_F(ReplicaFetchersTest, TruncatesRecordsThatLeaderDoesNotHave) {
   storage::Log& leader = Lead(0, 1);
   AppendTo(leader, LeaderEpoch(1), 10);
   Follow({0}, 1);
@@ -149,8 +149,8 @@ TEST_F(ReplicaFetchersTest, CutsOffWhatTheLeaderDoesNotHave) {
   EXPECT_EQ(End(0), Offset(19));
 }
 
-// It led an epoch in which nothing was written.
-TEST_F(ReplicaFetchersTest, AnEpochWithoutRecordsDoesNotHoldItUp) {
+// The follower was the leader in an epoch without records.
+TEST_F(ReplicaFetchersTest, EpochWithoutRecordsDoesNotBlockReplication) {
   AppendTo(Lead(0, 1), LeaderEpoch(1), 10);
   Follow({0}, 1);
   EXPECT_TRUE(CatchesUp(0));
@@ -204,7 +204,7 @@ TEST_F(ReplicaFetchersTest, OutOfRange) {
   }
 }
 
-TEST_F(ReplicaFetchersTest, ALogPastTheLeadersEndWithoutEpochsIsCutOff) {
+TEST_F(ReplicaFetchersTest, TruncatesLogWithoutEpochsToLeaderEnd) {
   AppendTo(Lead(0, 1), LeaderEpoch(1), 5);
   SetLeader(0, NodeId(3), 0);
   ASSERT_TRUE(Get(Replica(0)->RestartAt(LeaderEpoch(0), Offset(40))).ok());
@@ -220,7 +220,7 @@ TEST_F(ReplicaFetchersTest, ErrorsOfOnePartitionDoNotTouchTheOthers) {
   EXPECT_TRUE(CatchesUp(1, absl::Seconds(1)));
   world_.RunFor(absl::Seconds(10));
   EXPECT_EQ(End(0), Offset(0));
-  // No faster than the back-off.
+  // The retries are limited by the backoff.
   EXPECT_LT(leader_.led[Key(0)].asked, 25);
   leader_.led[Key(0)].corrupt = false;
   EXPECT_TRUE(CatchesUp(0, absl::Seconds(2)));
@@ -237,7 +237,7 @@ TEST_F(ReplicaFetchersTest, AFencedPartitionWaitsForTheMetadata) {
   EXPECT_EQ(Get(Fetchers().Health()).failed_partitions, 0);
 }
 
-TEST_F(ReplicaFetchersTest, ALeaderThatLearnsLaterIsAskedAgainSoon) {
+TEST_F(ReplicaFetchersTest, RetriesSoonWhenLeaderHasOlderEpoch) {
   AppendTo(Lead(0, 3), LeaderEpoch(3), 3);
   Follow({0}, 4);
   world_.RunFor(absl::Milliseconds(20));
@@ -246,7 +246,7 @@ TEST_F(ReplicaFetchersTest, ALeaderThatLearnsLaterIsAskedAgainSoon) {
   EXPECT_TRUE(CatchesUp(0, absl::Milliseconds(60)));
 }
 
-TEST_F(ReplicaFetchersTest, AFailedDiskTakesThePartitionOut) {
+TEST_F(ReplicaFetchersTest, StopsFetchingPartitionOnFailedDisk) {
   AppendTo(Lead(0), LeaderEpoch(0), 3);
   AppendTo(Lead(1), LeaderEpoch(0), 3);
   Replica(0);
@@ -275,7 +275,7 @@ TEST_F(ReplicaFetchersTest, AFlushThatIsRefusedIsTriedAgain) {
   storage::LogConfig synced;
   synced.flush_messages = 1;
   Run(Replica(0)->SetConfig(std::make_shared<const storage::LogConfig>(synced)));
-  // Written when a log is flushed.
+  // The flush writes this file.
   const int fault = follower_node_.disk().AddFault({.pattern = "/data/t-0/leader-epoch-checkpoint*",
                                                     .op = env::DiskOp::kOpen,
                                                     .kind = env::DiskFaultKind::kTooManyFiles});
@@ -296,7 +296,8 @@ TEST_F(ReplicaFetchersTest, SeveralFetchersShareALeadersPartitions) {
     AppendTo(Lead(i), LeaderEpoch(0), 3);
     all.push_back(i);
   }
-  leader_.has_sessions = false;  // they would take each other's here
+  // The fake leader has only one session, which the fetchers would take from each other.
+  leader_.has_sessions = false;
   Follow(all);
   for (const int i : all) EXPECT_TRUE(CatchesUp(i)) << i;
   EXPECT_EQ(Get(Fetchers().Health()).fetchers.size(), 3U);

@@ -1,4 +1,4 @@
-// Replicas that move between the log directories of their broker.
+// Tests moves of replicas between the log directories of their broker.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -19,7 +19,7 @@ class ReplicaMovesTest : public ReplicaSetTest {
     Start();
     Publish(true);
   }
-  // In the first directory, with records.
+  // Creates a replica in the first directory, and appends records if this broker leads it.
   void Make(int32_t index, NodeId leader = kSelf) {
     ASSERT_TRUE(absl::IsUnavailable(MoveTo(index, kFirstDirectory)));
     Assign(index, {kSelf, kTwo}, leader);
@@ -37,7 +37,7 @@ class ReplicaMovesTest : public ReplicaSetTest {
     closes_logs_ = true;
     Publish(true);
   }
-  // Of the directory that is told of in that place.
+  // Returns the entry at this index in the result of DescribeDirectories().
   DirectorySummary Describe(size_t directory) { return Run(replicas_->DescribeDirectories()).at(directory); }
 };
 
@@ -60,7 +60,7 @@ TEST_F(ReplicaMovesTest, AReplicaMovesWhileItIsUsed) {
   EXPECT_EQ(DirectoriesIn(SecondPath()), Names{"t-0"});
   EXPECT_TRUE(Describe(1).futures.empty());
   EXPECT_EQ(Describe(1).partitions.size(), 1U);
-  // The controller is told.
+  // The new directory is reported to the controller.
   const auto unknown = replicas_->UnknownDirectories(*published_, 10);
   ASSERT_EQ(unknown.size(), 1U);
   EXPECT_EQ(unknown[0].directory_id, kSecondDirectory);
@@ -69,8 +69,8 @@ TEST_F(ReplicaMovesTest, AReplicaMovesWhileItIsUsed) {
   EXPECT_EQ(Summary(0).log_end_offset, Offset(36));
 }
 
-// Who starts without the new directory must know that the replica lay there.
-TEST_F(ReplicaMovesTest, TheControllerKnowsFirst) {
+// A broker that starts without the new directory must know that the replica was there.
+TEST_F(ReplicaMovesTest, WaitsForControllerBeforeSwappingLogs) {
   Make(0);
   const auto know = [&](const DirectoryId& directory) {
     Change(0).directories.assign({directory, kFirstDirectory});
@@ -87,7 +87,7 @@ TEST_F(ReplicaMovesTest, TheControllerKnowsFirst) {
   EXPECT_EQ(Find(0)->directory_id(), kFirstDirectory);
   EXPECT_EQ(told(), kSecondDirectory);
   know(kSecondDirectory);
-  // Called back in the last moment.
+  // The move is cancelled at the last moment.
   ASSERT_TRUE(MoveTo(0, kFirstDirectory).ok());
   EXPECT_EQ(told(), kFirstDirectory);
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
@@ -96,7 +96,7 @@ TEST_F(ReplicaMovesTest, TheControllerKnowsFirst) {
   EXPECT_EQ(told(), DirectoryId());
 }
 
-TEST_F(ReplicaMovesTest, ItsOwnDirectoryCallsItBack) {
+TEST_F(ReplicaMovesTest, MoveToCurrentDirectoryCancelsMove) {
   Make(0);
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
@@ -108,7 +108,7 @@ TEST_F(ReplicaMovesTest, ItsOwnDirectoryCallsItBack) {
   EXPECT_EQ(Summary(0).log_end_offset, Offset(30));
 }
 
-TEST_F(ReplicaMovesTest, ACrashInterruptsItForAMoment) {
+TEST_F(ReplicaMovesTest, ResumesMoveAfterCrash) {
   Make(0);
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
   ASSERT_EQ(Run(Find(0)->CopyToFuture(0)).next, MoveStep::Next::kReplace);
@@ -121,7 +121,7 @@ TEST_F(ReplicaMovesTest, ACrashInterruptsItForAMoment) {
   EXPECT_EQ(Summary(0).log_end_offset, Offset(30));
 }
 
-TEST_F(ReplicaMovesTest, WhatIsDeletedLeavesNothingBehind) {
+TEST_F(ReplicaMovesTest, TopicDeletionRemovesBothLogs) {
   Make(0);
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
   ASSERT_EQ(Run(Find(0)->CopyToFuture(0)).next, MoveStep::Next::kReplace);
@@ -132,7 +132,7 @@ TEST_F(ReplicaMovesTest, WhatIsDeletedLeavesNothingBehind) {
   Run(replicas_->MoveReplicas());
 }
 
-TEST_F(ReplicaMovesTest, AReplicaIsMadeWhereItWasAskedForBefore) {
+TEST_F(ReplicaMovesTest, CreatesReplicaInPreviouslyRequestedDirectory) {
   EXPECT_TRUE(absl::IsUnavailable(MoveTo(0, kSecondDirectory)));
   EXPECT_TRUE(absl::IsUnavailable(MoveTo(1, kSecondDirectory)));
   EXPECT_TRUE(absl::IsUnavailable(MoveTo(1, kFirstDirectory))) << "the last word counts";
@@ -143,8 +143,8 @@ TEST_F(ReplicaMovesTest, AReplicaIsMadeWhereItWasAskedForBefore) {
   EXPECT_TRUE(MoveTo(0, kSecondDirectory).ok());
 }
 
-// Else the copy could keep a record and miss what deleted it.
-TEST_F(ReplicaMovesTest, CompactionWaitsForIt) {
+// Otherwise, the copy could keep a record and miss its tombstone.
+TEST_F(ReplicaMovesTest, CompactionWaitsForMove) {
   config_.cleanup_compact = true;
   config_.cleanup_delete = false;
   config_.segment_bytes = 1000;
@@ -163,7 +163,7 @@ TEST_F(ReplicaMovesTest, CompactionWaitsForIt) {
   EXPECT_LT(Summary(0).size_bytes, bytes / 2);
 }
 
-TEST_F(ReplicaMovesTest, AFailingDestinationEndsItAndNothingElse) {
+TEST_F(ReplicaMovesTest, DestinationFailureCancelsOnlyTheMove) {
   Make(0);
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
   const Status broken = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "it burns"));
@@ -177,7 +177,7 @@ TEST_F(ReplicaMovesTest, AFailingDestinationEndsItAndNothingElse) {
   EXPECT_EQ(*Run(replicas_->FindDirectory(Path())), kFirstDirectory);
 }
 
-TEST_F(ReplicaMovesTest, ATopicMadeAnewDoesWithoutTheDiskThatFailed) {
+TEST_F(ReplicaMovesTest, RecreatedTopicAvoidsFailedDisk) {
   Make(0);
   const Status broken = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "it burns"));
   replicas_->DirectoryFailed(kFirstDirectory, Find(0)->name(), broken);
@@ -187,7 +187,7 @@ TEST_F(ReplicaMovesTest, ATopicMadeAnewDoesWithoutTheDiskThatFailed) {
   Publish();
   ASSERT_NE(Find(0, kAgain), nullptr);
   Append(0, kAgain);
-  // The disk is back, with the longer log of the topic before.
+  // The disk returns with the longer log of the deleted topic.
   Crash();
   ASSERT_NE(Find(0, kAgain), nullptr);
   EXPECT_EQ(Find(0, kAgain)->directory_id(), kSecondDirectory);

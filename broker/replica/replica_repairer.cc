@@ -156,7 +156,8 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
   attempt.reader = make_reader_();
   const Status result = co_await Repair(attempt);
   auto record = [&](const ReplicaAccess& replica) {
-    // The installation and its result share one turn in the lane, so that no reader sees a state in between.
+    // The installation and its result are recorded without leaving the lane, so that no reader sees a state
+    // in between.
     Status installed = result.ok() ? attempt.repair->Install(replica.log) : result;
     RecordResult(attempt, installed, replica);
     ReportDamage(partition, replica);
@@ -273,7 +274,7 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
       co_return accepted.status();
     }
   }
-  // A peer may lack the records because it is damaged itself, so a gap is believed only as a last resort.
+  // A peer may lack the records because it is damaged itself, so a gap is accepted only as a last resort.
   // Even a replica outside the ISR may hold the only copy.
   if (gaps.empty() || !in_sync_peer_responded || peer_may_have_records) co_return failure;
   const StatusOr<bool> accepted = co_await Offer(attempt, gaps.begin()->second);

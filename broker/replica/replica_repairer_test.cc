@@ -117,7 +117,7 @@ TEST_F(ReplicaRepairerTest, TheLastInSyncReplicaKeepsEverythingUntilAPeerReturns
   EXPECT_TRUE(Run(VerifyBeforeLoading(*partition_, node_.env().blocking_pool, Offset(0), 1 << 20)).ok());
 }
 
-TEST_F(ReplicaRepairerTest, AGapIsNotBelievedWhileAReplicaOutsideTheIsrIsDown) {
+TEST_F(ReplicaRepairerTest, GapIsNotAcceptedWhileReplicaOutsideIsrIsDown) {
   config_.cleanup_compact = true;
   Prepare({1, 2});
   peer_batches_.erase(original_.size() / 3, original_.size() / 3);

@@ -65,7 +65,7 @@ bool ReplicaSet::SetAsideIfStray(const MetadataImage& image, const storage::Load
   const storage::LogDirectory* directory = logs_.FindDirectory(failure.directory_id);
   if (failure.partition.topic.empty() || directory == nullptr) return false;
   if (TopicIdOf(image, failure.partition, failure.topic_id)) return false;
-  if (directory->offline()) return true;  // once it is back
+  if (directory->offline()) return true;  // The next start with that directory sets the log aside.
   const auto path = logs_.RemoveUnloaded(failure, storage::PartitionDirectoryKind::kStray);
   if (!path.ok()) return false;
   logs_.ForgetUnloaded(failure.partition);
@@ -121,13 +121,13 @@ env::Task<std::vector<storage::InterruptedMove>> ReplicaSet::LoadStored(const Me
   co_return std::move(report.moves);
 }
 
-// Nothing is written here: a topic of thousands of partitions is there at once, and each log gets its files
-// with its first record, or from CreateFiles.
+// Creates the missing logs in memory only, so that a topic with thousands of partitions is available
+// immediately. Each log gets its files with its first record or from CreateFiles().
 env::Task<void> ReplicaSet::BeginMissing(const MetadataUpdate& update, const std::vector<Touched>& touched) {
   const auto missing = [&](const Touched& each) {
     return partitions_.Find(each.topic->id, each.partition) == nullptr;
   };
-  // Mostly there is nothing to do, and who writes checkpoints has the lane for as long as the disk takes.
+  // Most updates create nothing. They avoid the lane, which a checkpoint write may hold for a long time.
   if (update.changes.deleted_topics.empty() && std::none_of(touched.begin(), touched.end(), missing))
     co_return;
   std::vector<std::shared_ptr<Partition>> begun;
@@ -206,7 +206,7 @@ env::Task<void> ReplicaSet::ApplyRetention() {
     const int64_t now_ms = env_.clock.WallTimeMs();
     auto deleted = co_await partition->Maintain(now_ms);
     if (!deleted.ok()) {
-      if (absl::IsFailedPrecondition(deleted.status())) continue;  // deleted meanwhile
+      if (absl::IsFailedPrecondition(deleted.status())) continue;  // The partition was deleted.
       log::Error("replica", "retention of {}: {}", ToString(partition->name()), Message(deleted.status()));
       continue;
     }
@@ -237,7 +237,8 @@ env::Task<std::shared_ptr<Partition>> ReplicaSet::FindDirtiest() {
   co_return dirtiest;
 }
 
-// What is missing past the recovery point of the checkpoint a recovery takes for lost.
+// The log is flushed and its recovery point is checkpointed first. Compaction creates gaps, and recovery
+// treats a gap above the checkpointed recovery point as a lost tail.
 env::Task<StatusOr<storage::CleaningResult>> ReplicaSet::Clean(Partition& partition) {
   DOHLE_CO_RETURN_IF_ERROR(co_await partition.Flush(env_.clock.WallTimeMs()));
   Status written = co_await WriteCheckpoints(partition.directory_id());
@@ -266,8 +267,9 @@ env::Task<void> ReplicaSet::CleanLogs() {
     if (!cleaned.ok()) {
       if (absl::IsCancelled(cleaned.status())) co_return;
       passed_over_.insert(partition->name());
-      if (absl::IsFailedPrecondition(cleaned.status())) continue;  // deleted meanwhile
-      // Truncated meanwhile, a full disk: later again.
+      // The partition was deleted, or it is being moved or repaired.
+      if (absl::IsFailedPrecondition(cleaned.status())) continue;
+      // Other failures, such as a concurrent truncation or a full disk, are retried by the next call.
       if (absl::IsDataLoss(cleaned.status())) uncleanable_.emplace(partition, repair_count);
       log::Warning("replica", "{} isn't compacted{}: {}", ToString(partition->name()),
                    absl::IsDataLoss(cleaned.status()) ? " until it is repaired or the broker restarts" : "",
@@ -326,7 +328,7 @@ env::Task<std::vector<DirectorySummary>> ReplicaSet::DescribeDirectories() {
   env::LaneGuard in_lane = co_await registry_lane_.Enter();
   auto look = [&] {
     for (const auto& directory : logs_.directories()) {
-      if (directory->offline()) continue;  // listed below
+      if (directory->offline()) continue;  // The next loop lists it.
       DirectorySummary summary = std::move(by_directory[directory->properties().directory_id]);
       summary.path = directory->path();
       if (auto space = directory->Space(); space.ok()) {
@@ -336,7 +338,7 @@ env::Task<std::vector<DirectorySummary>> ReplicaSet::DescribeDirectories() {
       summaries.push_back(std::move(summary));
     }
     for (const std::string& path : logs_.offline_paths()) {
-      // One that failed while it was in use is among the directories too.
+      // A path must not be listed twice. A directory that failed while it was in use appears in both lists.
       const bool told = std::any_of(summaries.begin(), summaries.end(),
                                     [&](const DirectorySummary& summary) { return summary.path == path; });
       if (!told) summaries.push_back(DescribeOfflineDirectory(env_.file_system, logs_, path));

@@ -1,4 +1,4 @@
-// What the replicas ask of their disks: background flushes, and what happens when a log directory fails.
+// Implements the methods of ReplicaSet for background flushes, failed log directories and corrupt logs.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -41,14 +41,15 @@ env::Task<bool> ReplicaSet::FlushWhatIsDue() {
   }
   bool many = false;
   for (const auto& [directory, partitions] : due) {
-    // Thousands of fsyncs, each a commit of the file system's journal, would fall behind the producers.
+    // Each fsync commits the file system's journal, so thousands of them could not keep up with the
+    // producers.
     bool together = false;
     if (partitions.size() >= kFewFlushes) together = co_await FlushTogether(directory, partitions);
     if (!together) co_await FlushOneByOne(partitions);
     many = many || together;
   }
   if (due.empty()) co_return false;
-  // A recovery starts at the recovery point that is in the checkpoint, not at the one in memory.
+  // A flush shortens recovery only after the new recovery point is in the checkpoint.
   Status written = co_await WriteCheckpoints();
   if (!written.ok()) log::Error("replica", "checkpoints: {}", Message(written));
   co_return many&& written.ok();
@@ -84,7 +85,7 @@ env::Task<void> ReplicaSet::FlushOneByOne(const std::vector<std::shared_ptr<Part
     if (!flushed.ok() && !absl::IsFailedPrecondition(flushed) && !env::IsDeviceFailure(flushed)) {
       log::Error("replica", "{} can't be flushed: {}", ToString(partition->name()), Message(flushed));
     }
-    // A slow disk must not keep what is flushed already out of the checkpoint.
+    // On a slow disk, the loop can take long, so the completed flushes are checkpointed in between.
     if (env_.clock.WallTimeMs() - written_ms <= kCheckpointWhileFlushingMs) continue;
     Status early = co_await WriteCheckpoints();
     if (!early.ok()) log::Error("replica", "checkpoints: {}", Message(early));
@@ -92,7 +93,7 @@ env::Task<void> ReplicaSet::FlushOneByOne(const std::vector<std::shared_ptr<Part
   }
 }
 
-// ---- failed directories
+// ---- Failed directories
 
 void ReplicaSet::PublishOffline() {
   auto offline = std::make_shared<OfflineDirectories>();
@@ -130,9 +131,9 @@ env::Task<void> ReplicaSet::TakeOffline(DirectoryId id, Status why) {
     std::unique_ptr<storage::Log> log = co_await partition->GoOffline(id, offline);
     logs.push_back(std::move(log));
   }
-  // Afterwards: a copy that is under way may hang in the disk.
+  // The moves are cancelled last, because EndMove() waits for a copy step, which may hang on the failed disk.
   for (const auto& partition : partitions_.Some([](const Partition& one) { return one.moving(); })) {
-    // Of a log that is lost the part that was copied stays on the disk.
+    // If the source has failed, the partial copy is left on the destination disk.
     const bool lies_there = partition->directory_id() == id;
     const std::optional<DirectoryId> to = lies_there ? std::nullopt : std::optional(id);
     const std::unique_ptr<storage::FutureLog> future = co_await partition->EndMove(to);
@@ -144,10 +145,11 @@ env::Task<void> ReplicaSet::TakeOffline(DirectoryId id, Status why) {
   co_await env::RunBlocking<bool>(env_.blocking_pool, close);
 }
 
-// ---- corrupt logs
+// ---- Corrupt logs
 
-// Neither in sync nor eligible (KIP-966) it can be neither elected nor counted, until it has fetched all that
-// the leader has. Before this process is registered the metadata may be older than what it was in sync with.
+// A replica that is neither in the ISR nor an eligible leader replica (KIP-966) cannot be elected and is not
+// counted until it has caught up, so discarding its log is safe. The decision waits for this process's
+// registration, because older metadata may not show yet that the replica was in sync.
 env::Task<void> ReplicaSet::GiveUpCorrupt(const std::vector<Touched>& touched) {
   if (unloadable_.empty() || !life_.begun()) co_return;
   std::vector<storage::LoadFailure> given_up;
@@ -167,7 +169,7 @@ env::Task<void> ReplicaSet::GiveUpCorrupt(const std::vector<Touched>& touched) {
 }
 
 env::Task<void> ReplicaSet::RemoveUnloadable(std::vector<storage::LoadFailure> failures) {
-  // What a disk that is offline keeps is looked at when it is back (LogRegistry::Load).
+  // A log on an offline disk cannot be removed. LogRegistry::Load() handles it when the disk has returned.
   const std::shared_ptr<const OfflineDirectories> offline = offline_.load();
   std::erase_if(failures, [&](const storage::LoadFailure& failure) {
     const bool out_of_reach =
@@ -180,7 +182,7 @@ env::Task<void> ReplicaSet::RemoveUnloadable(std::vector<storage::LoadFailure> f
     env::LaneGuard in_lane = co_await registry_lane_.Enter();
     for (const storage::LoadFailure& failure : failures) logs_.ForgetUnloaded(failure.partition);
   }
-  // What they say of the old logs would be believed of the new ones.
+  // The checkpoints are rewritten first, because their old entries would otherwise apply to the new logs.
   std::map<DirectoryId, Status> forgotten;
   for (const storage::LoadFailure& failure : failures) {
     if (forgotten.contains(failure.directory_id)) continue;

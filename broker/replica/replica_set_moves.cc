@@ -1,7 +1,9 @@
-// Replicas that move between the log directories of this broker (KIP-113).
+// Implements the methods of ReplicaSet that move replicas between the log directories of this broker
+// (KIP-113).
 //
-// The controller hears of it with a heartbeat (UnknownDirectories), and only then the logs change places
-// (KIP-858): who starts without a directory must know that the replica lay there, or would begin it anew.
+// The logs are swapped only after the controller has recorded the new directory (KIP-858, see
+// UnknownDirectories()). A broker that starts without that directory must know that the replica was there,
+// because it would otherwise create an empty log.
 #include <utility>
 
 #include "broker/replica/replica_set.h"
@@ -11,8 +13,8 @@
 namespace dohle::replica {
 namespace {
 
-// Of FutureLog::kPieceBytes: one that is written as fast as it is copied keeps the others from moving for no
-// longer.
+// The maximum number of pieces (FutureLog::kPieceBytes) that one replica copies before the next replica is
+// served. A log that grows as fast as it is copied would otherwise block all other moves.
 constexpr int kMostPiecesOfOne = 256;
 
 }  // namespace
@@ -48,7 +50,7 @@ env::Task<Status> ReplicaSet::BeginMove(std::shared_ptr<Partition> partition, Di
   std::unique_ptr<storage::Log> log;
   {
     env::LaneGuard in_lane = co_await registry_lane_.Enter();
-    // In one of them there may be a log of the partition that nobody sees now.
+    // An offline directory may contain another log of this partition, which cannot be seen now.
     if (!logs_.offline_paths().empty())
       co_return MakeStatus(StatusCode::kDataLoss, "a log directory is offline");
     auto begun = logs_.BeginFuture(name, partition->topic_id(), partition->config(), env_.clock.WallTimeMs(),
@@ -56,7 +58,7 @@ env::Task<Status> ReplicaSet::BeginMove(std::shared_ptr<Partition> partition, Di
     if (!begun.ok()) co_return begun.status();
     log = *std::move(begun);
   }
-  // At once: a start finds the directory, and goes on with the move.
+  // The files are created immediately, so that the next start finds the directory and resumes the move.
   auto create = [&log] { return log->CreateFiles(); };
   const Status created = co_await env::RunBlocking<Status>(env_.blocking_pool, create);
   if (!created.ok()) {
@@ -67,7 +69,8 @@ env::Task<Status> ReplicaSet::BeginMove(std::shared_ptr<Partition> partition, Di
   auto future = std::make_unique<storage::FutureLog>(std::move(log), directory);
   std::unique_ptr<storage::FutureLog> refused = co_await partition->BeginMove(std::move(future));
   if (refused == nullptr) {
-    // Who takes a failed directory offline may have passed this partition before.
+    // The destination may have failed, and TakeOffline() may have checked this partition before the move
+    // began.
     const bool lost = co_await HasLost(std::move(partition), directory);
     co_return lost ? MakeStatus(StatusCode::kDataLoss, "the log directory has just failed") : OkStatus();
   }
@@ -85,7 +88,8 @@ env::Task<bool> ReplicaSet::HasLost(std::shared_ptr<Partition> partition, Direct
 }
 
 env::Task<void> ReplicaSet::RemoveFuture(std::unique_ptr<storage::FutureLog> future) {
-  // What they say of it would be believed of the next log of its name there.
+  // The checkpoint entries of the copy are removed first, because they would otherwise apply to the next log
+  // with this name in that directory.
   (void)co_await WriteCheckpoints(future->directory_id());
   env::LaneGuard in_lane = co_await registry_lane_.Enter();
   auto remove = [&] { return logs_.RemoveFuture(future->log()); };
@@ -140,11 +144,12 @@ env::Task<void> ReplicaSet::FinishMove(std::shared_ptr<Partition> partition, Dir
     co_return;
   }
   const DirectoryId from = partition->directory_id();
-  // Where the process ends between the two renames, the next one finds the log with what belongs to it.
+  // If the process dies between the two renames, the next start promotes the copy and needs its checkpoint
+  // entries.
   const Status written = co_await WriteCheckpoints(to);
-  if (!written.ok()) co_return;  // said there; later again
-  // What has come meanwhile, so that little is left to be copied while everybody waits. Under a throttle that
-  // is used up it would never end.
+  if (!written.ok()) co_return;  // The error is already logged. The next call retries.
+  // The newest records are copied first, so that ReplaceLog() holds the lane only briefly. This ignores the
+  // throttle, because the move could never finish while the quota is exhausted.
   const MoveStep step = co_await CopyPieces(partition, /*throttled=*/false);
   if (step.next != MoveStep::Next::kReplace) co_return;
   const bool over = co_await HasLost(partition, to);
@@ -167,7 +172,7 @@ env::Task<void> ReplicaSet::FinishMove(std::shared_ptr<Partition> partition, Dir
                        logs_.FindDirectory(to)->path());
     }
   }
-  // It failed while the log came: who took its partitions offline hasn't seen this one there.
+  // The destination failed during the swap, so TakeOffline() did not see this partition in it.
   if (failed) {
     Status why = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "the log directory is offline"));
     const std::unique_ptr<storage::Log> lost = co_await partition->GoOffline(to, std::move(why));

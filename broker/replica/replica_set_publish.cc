@@ -1,5 +1,5 @@
-// What an update of the metadata means for the replicas here: which come and go, who leads them, whom they
-// follow.
+// Implements the methods of ReplicaSet that apply a metadata update. They create and remove replicas, and
+// change their leaders and configurations.
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -19,7 +19,8 @@ namespace {
 
 using metadata::MetadataUpdate;
 
-// A partition that waits for a disk keeps so many others from their new leaders at most.
+// The number of partitions whose leadership is set concurrently, so that a partition that is waiting for its
+// disk does not delay all others.
 constexpr size_t kSetTogether = 64;
 
 Leadership LeadershipOf(const metadata::PartitionRegistration& registration) {
@@ -36,7 +37,7 @@ Leadership LeadershipOf(const metadata::PartitionRegistration& registration) {
   return leadership;
 }
 
-// Sets it, and says whom the partition follows now, if that has changed.
+// Sets the leadership of `partition`. If its leader epoch has changed, it fills in `change` for the fetchers.
 env::Task<void> SetLeadershipOf(NodeId node_id, std::shared_ptr<Partition> partition, Leadership leadership,
                                 ReplicaFetchers::Change* change) {
   auto taken = co_await partition->SetLeadership(std::move(leadership));
@@ -54,8 +55,8 @@ env::Task<void> SetLeadershipOf(NodeId node_id, std::shared_ptr<Partition> parti
   change->leader_epoch = taken->leader_epoch;
 }
 
-// Whether what topics inherit from this broker may have changed. Others' settings are none of its: each of
-// them gets a permit to restart, for one.
+// Returns true if the broker defaults that topics inherit may have changed. The settings of other brokers are
+// ignored, because they change often. For example, each broker's restart permit is such a setting.
 bool TouchesDefaults(const MetadataUpdate& update, NodeId self) {
   using metadata::ConfigResource;
   using metadata::ConfigResourceType;
@@ -64,7 +65,7 @@ bool TouchesDefaults(const MetadataUpdate& update, NodeId self) {
          configs.contains(ConfigResource{ConfigResourceType::kBroker, std::to_string(self.value())});
 }
 
-// Whether those of the last run name partitions that have no log here (any more).
+// Returns true if the checkpoints of the previous process list partitions that have no log in that directory.
 bool CheckpointsSpeakOfOthers(const storage::LogRegistry& logs) {
   for (const auto& directory : logs.directories()) {
     if (directory->offline()) continue;
@@ -78,7 +79,8 @@ bool CheckpointsSpeakOfOthers(const storage::LogRegistry& logs) {
   return false;
 }
 
-// What checkpoints say of logs that have gone would be believed of the next ones of their names.
+// Rewrites the checkpoints without the entries of removed logs, which would otherwise apply to the next logs
+// with the same names.
 env::Task<void> ForgetGone(ReplicaSet& replicas, std::optional<DirectoryId> only = std::nullopt) {
   const Status written = co_await replicas.WriteCheckpoints(only);
   if (!written.ok())
@@ -107,7 +109,8 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   if (fetchers_ != nullptr && follower_quota_.version() != quota_version) co_await fetchers_->LookAgain();
   co_await RemoveGone(update);
   co_await RemoveUnloadable(UnloadableOf(update));
-  // What it leads was passed over until now.
+  // The partitions that this broker leads were skipped until the metadata contained its registration, so all
+  // partitions are processed at that point.
   const bool all = life_.Begins(*update.after) || update.changes.everything;
   const std::vector<Touched> touched = TouchedBy(update, all);
   co_await GiveUpCorrupt(touched);
@@ -123,10 +126,12 @@ bool ReplicaSet::MayCreate(const MetadataUpdate& update, const Touched& touched)
   const TopicPartition partition{touched.topic->name, touched.partition};
   if (unloadable_.contains(partition)) return false;
   if (logs_.offline_paths().empty()) return true;
-  // It was to be in a directory that is here, and isn't: it has never had files (KIP-858).
+  // The metadata assigns the replica to an online directory (KIP-858). As it is not there, it never had
+  // files.
   const auto* directory = logs_.FindDirectory(touched.registration->DirectoryOf(options_.node_id));
   if (directory != nullptr && !directory->offline()) return true;
-  // Its log may lie in the directory that isn't here: an empty one in its place would lose it.
+  // An existing replica may have its log in the offline directory. Creating an empty log would lose its
+  // records.
   const auto* topic = update.before == nullptr ? nullptr : update.before->topics.Find(touched.topic->id);
   const auto* before = topic == nullptr ? nullptr : topic->Partition(touched.partition);
   const bool was_here = before != nullptr && before->HasReplica(options_.node_id);
@@ -178,7 +183,7 @@ std::vector<std::shared_ptr<Partition>> ReplicaSet::GoneWith(const MetadataUpdat
       if (auto partition = partitions_.Find(id, index)) gone.push_back(std::move(partition));
     }
   }
-  // Reassigned to others.
+  // These partitions were reassigned to other brokers.
   for (const auto& [id, indexes] : update.changes.partitions) {
     for (const PartitionIndex index : indexes) {
       if (stays(id, index)) continue;
@@ -199,7 +204,7 @@ std::vector<storage::LoadFailure> ReplicaSet::UnloadableOf(const MetadataUpdate&
         std::any_of(deleted.begin(), deleted.end(),
                     [&name = partition.topic](const auto& topic) { return topic.second == name; });
     if (!reassigned && !gone) continue;
-    // It may be the log of the topic that has the name now.
+    // The log may belong to a newer topic with the same name, in which case it is kept.
     if (!TopicIdOf(*update.after, partition, failure.topic_id)) found.push_back(failure);
   }
   return found;
@@ -218,7 +223,8 @@ env::Task<void> ReplicaSet::RemoveGone(const MetadataUpdate& update) {
   std::set<DirectoryId> directories;
   for (const auto& partition : gone) {
     auto log = co_await partition->Release();
-    // First: what is left alone of the two counts as the log at the next start.
+    // The future log is removed first, because the next start would promote a future log that has no current
+    // log.
     std::unique_ptr<storage::FutureLog> future = co_await partition->EndMove();
     if (future != nullptr) co_await RemoveFuture(std::move(future));
     if (log == nullptr) continue;
@@ -246,6 +252,9 @@ env::Task<void> ReplicaSet::SetLeadership(const std::vector<Touched>& touched) {
   std::vector<ReplicaFetchers::Change> changes(touched.size());
   const auto nothing = []() -> env::Task<void> { co_return; };
   const auto set = [&](size_t i) -> env::Task<void> {
+    // Until this process is registered, the metadata may name an epoch in which the previous process led and
+    // appended records that are lost now. Leading in that epoch again could put different records at the same
+    // offsets.
     if (touched[i].registration->leader == options_.node_id && !life_.begun()) return nothing();
     auto partition = partitions_.Find(touched[i].topic->id, touched[i].partition);
     if (partition == nullptr) return nothing();
@@ -273,7 +282,7 @@ env::Task<void> ReplicaSet::TakeOverBrokers(const MetadataUpdate& update) {
              registration->HasReplica(broker) && !(is_back && registration->InIsr(broker));
     };
     for (const auto& partition : partitions_.Some(concerned)) {
-      // One co_await for both would destroy a task twice (GCC 12).
+      // A single co_await of a conditional expression would destroy a task twice in GCC 12.
       if (is_back) {
         co_await partition->AdmitReturned(broker);
       } else {

@@ -17,7 +17,7 @@ namespace {
 using metadata::PartitionRegistration;
 using Names = std::vector<std::string>;
 
-TEST_F(ReplicaSetTest, LeadsAndFollowsAsTheMetadataSays) {
+TEST_F(ReplicaSetTest, LeadsAndFollowsAccordingToMetadata) {
   Publish(true);
   Assign(0, {kSelf, kTwo}, kSelf);
   Assign(1, {kSelf, kTwo}, kTwo);
@@ -38,7 +38,7 @@ TEST_F(ReplicaSetTest, LeadsAndFollowsAsTheMetadataSays) {
   Publish();
   EXPECT_TRUE(Summary(1).leader);
   EXPECT_TRUE(Follows("2: 2"));
-  // Nobody leads; and a change that isn't one of leaders changes nothing.
+  // Partition 0 loses its leader. The change of partition 2 keeps its leader, so its fetcher is not affected.
   Assign(0, {kSelf, kTwo}, kNoNode);
   Change(2).partition_epoch = PartitionEpoch(9);
   Publish();
@@ -48,7 +48,7 @@ TEST_F(ReplicaSetTest, LeadsAndFollowsAsTheMetadataSays) {
   EXPECT_TRUE(Follows("2: 1, 3: 1"));
 }
 
-TEST_F(ReplicaSetTest, WhatIsCopiedAsAWholeIsFetchedApart) {
+TEST_F(ReplicaSetTest, FullCopiesUseSeparateFetcher) {
   Publish(true);
   Assign(0, {kSelf, kTwo}, kTwo);
   Assign(1, {kTwo, kSelf}, kTwo);
@@ -63,13 +63,13 @@ TEST_F(ReplicaSetTest, WhatIsCopiedAsAWholeIsFetchedApart) {
   };
   ASSERT_TRUE(Follows("2: 3"));
   EXPECT_EQ(by_index(), (std::map<int, size_t>{{0, 2}, {1, 1}}));
-  Assign(1, {kTwo, kSelf}, kTwo);  // in sync, in a new leader epoch
+  Assign(1, {kTwo, kSelf}, kTwo);  // The replica is in sync in a new leader epoch.
   Publish();
   ASSERT_TRUE(Follows("2: 3"));
   EXPECT_EQ(by_index(), (std::map<int, size_t>{{0, 3}, {1, 0}}));
 }
 
-// Remembers who was to be in sync, and answers nothing.
+// A controller that records the size of each proposed ISR and never accepts a proposal.
 class SilentController : public IsrUpdates {
  public:
   env::Task<StatusOr<IsrVerdict>> Propose(IsrProposal proposal) override {
@@ -79,7 +79,7 @@ class SilentController : public IsrUpdates {
   std::vector<size_t> asked;
 };
 
-TEST_F(ReplicaSetTest, ABrokerThatIsBackJoinsWithoutAnotherFetch) {
+TEST_F(ReplicaSetTest, UnfencedBrokerJoinsIsrWithoutAnotherFetch) {
   SilentController controller;
   ReplicationContext replication;
   replication.isr_updates = &controller;
@@ -106,7 +106,8 @@ TEST_F(ReplicaSetTest, ABrokerThatIsBackJoinsWithoutAnotherFetch) {
   back = true;
   Register(Uuid(), kTwo, false);
   Publish();
-  Summary(0);  // the proposal went to the same executor before
+  // This waits for the proposal, which was posted to the same executor earlier.
+  Summary(0);
   EXPECT_EQ(controller.asked, std::vector<size_t>{2});
   Stop();
   replication_ = nullptr;
@@ -138,7 +139,7 @@ TEST_F(ReplicaSetTest, AReplicaThatIsReassignedLeavesAndMayComeBackEmpty) {
   EXPECT_EQ(Directories(), (Names{"t-0", "t-0-delete"}));
 }
 
-TEST_F(ReplicaSetTest, ATopicThatIsMadeAnewUnderItsNameIsAnother) {
+TEST_F(ReplicaSetTest, RecreatedTopicGetsNewLog) {
   Publish(true);
   Assign(0, {kSelf, kTwo}, kSelf);
   Publish();
@@ -153,14 +154,14 @@ TEST_F(ReplicaSetTest, ATopicThatIsMadeAnewUnderItsNameIsAnother) {
   EXPECT_EQ(Directories(), (Names{"t-0", "t-0-delete"}));
 }
 
-TEST_F(ReplicaSetTest, ALogThatCannotBeCompactedDoesNotKeepTheOthersFromIt) {
+TEST_F(ReplicaSetTest, CompactionFailureDoesNotAffectOtherLogs) {
   CompactTopics();
   Publish(true);
   for (int i = 0; i < 3; ++i) Assign(i, {kSelf}, kSelf);
   Publish();
   for (int i = 0; i < 3; ++i) AppendOneKey(i);
   const uint64_t bytes = Summary(0).size_bytes;
-  // In the way of what is written first, and not empty.
+  // This non-empty directory blocks one of the first files that the cleaner creates.
   const std::string obstacle = Path() + "/t-0/00000000000000000000.index.cleaned";
   ASSERT_TRUE(directory_.file_system().CreateDirectories(obstacle + "/x").ok());
   Run(replicas_->CleanLogs());
@@ -171,7 +172,7 @@ TEST_F(ReplicaSetTest, ALogThatCannotBeCompactedDoesNotKeepTheOthersFromIt) {
   EXPECT_LT(Summary(0).size_bytes, bytes / 2);
 }
 
-TEST_F(ReplicaSetTest, WhatACrashLeftWithoutFilesIsMadeAnew) {
+TEST_F(ReplicaSetTest, RecreatesLogsThatHadNoFilesBeforeCrash) {
   Publish(true);
   for (int i = 0; i < 3; ++i) Assign(i, {kSelf, kTwo}, kSelf);
   Publish();
@@ -189,7 +190,7 @@ TEST_F(ReplicaSetTest, WhatACrashLeftWithoutFilesIsMadeAnew) {
   EXPECT_EQ(Directories(), (Names{"t-0", "t-1", "t-2"}));
 }
 
-TEST_F(ReplicaSetTest, ASnapshotIsComparedWithWhatIsHere) {
+TEST_F(ReplicaSetTest, ReconcilesReplicasWithMetadataSnapshot) {
   Publish(true);
   for (int i = 0; i < 4; ++i) Assign(i, {kSelf, kTwo}, i == 0 ? kSelf : kTwo);
   Publish();
@@ -211,7 +212,7 @@ TEST_F(ReplicaSetTest, AStartFindsItsReplicasAndSetsStraysAside) {
   for (int i = 0; i < 3; ++i) Append(i);
   Stop();
   Start();
-  // While it was away.
+  // These changes happened while the broker was down.
   Assign(0, {kSelf, kTwo}, kTwo);
   Assign(1, {kTwo, kThree}, kTwo);
   Assign(5, {kSelf, kTwo}, kTwo);
@@ -221,7 +222,7 @@ TEST_F(ReplicaSetTest, AStartFindsItsReplicasAndSetsStraysAside) {
   EXPECT_TRUE(Summary(2).leader);
   CreateFiles();
   EXPECT_EQ(Directories(), (Names{"t-0", "t-1-stray", "t-2", "t-5"}));
-  // From then on it is left alone, whatever is in it.
+  // Later starts ignore the stray directory, whatever it contains.
   std::string stray;
   const auto entries = directory_.file_system().List(Path());
   for (const env::DirectoryEntry& entry : *entries) {
@@ -234,7 +235,7 @@ TEST_F(ReplicaSetTest, AStartFindsItsReplicasAndSetsStraysAside) {
   EXPECT_EQ(*directory_.file_system().ReadWhole(stray), "no records");
 }
 
-TEST_F(ReplicaSetTest, ATopicMadeAnewNeedsNothingOfALogThatCouldNotBeLoaded) {
+TEST_F(ReplicaSetTest, UnloadableLogDoesNotBlockRecreatedTopic) {
   const TopicId kNext{0, 9}, kLast{0, 10};
   Publish(true);
   Assign(0, {kSelf}, kSelf);
@@ -243,13 +244,14 @@ TEST_F(ReplicaSetTest, ATopicMadeAnewNeedsNothingOfALogThatCouldNotBeLoaded) {
   StartWithoutLog();
   Publish(true);
   EXPECT_EQ(Find(0), nullptr);
-  // The first update tells of an older topic of the name, too: not of this one.
+  // The first update also contains the deletion of an older topic with this name, which must not remove this
+  // log.
   StartWithoutLog();
   changes_.deleted_topics[TopicId{0, 6}] = "t";
   Publish(true);
   EXPECT_EQ(Find(0), nullptr);
   EXPECT_EQ(Directories(), (Names{"t-0"}));
-  // While it runs.
+  // The topic is recreated while the broker is running.
   Delete(kTopic, "t");
   Publish();
   Assign(0, {kSelf}, kSelf, kNext);
@@ -257,7 +259,7 @@ TEST_F(ReplicaSetTest, ATopicMadeAnewNeedsNothingOfALogThatCouldNotBeLoaded) {
   ASSERT_NE(Find(0, kNext), nullptr);
   Append(0, kNext);
   EXPECT_EQ(Directories(), (Names{"t-0", "t-0-delete"}));
-  // While it is away.
+  // The topic is recreated while the broker is down.
   StartWithoutLog();
   Delete(kNext, "t");
   Assign(0, {kSelf}, kSelf, kLast);
@@ -282,7 +284,7 @@ TEST_F(ReplicaSetTest, AReplicaThatCouldNotBeLoadedMayLeaveAndComeBack) {
   EXPECT_NE(Find(0), nullptr);
 }
 
-// What it led is in the metadata on its disk: of an epoch in which it may have written what it has forgotten.
+// The metadata on the broker's disk still names it as the leader, in an epoch whose records it may have lost.
 TEST_F(ReplicaSetTest, LeadsNothingBeforeItsRegistration) {
   constexpr Uuid kBefore{0, 1}, kOurs{0, 2};
   Register(kBefore);
@@ -296,11 +298,11 @@ TEST_F(ReplicaSetTest, LeadsNothingBeforeItsRegistration) {
   Publish(true);
   EXPECT_FALSE(Summary(0).leader);
   EXPECT_TRUE(Follows("2: 1"));
-  // Elected while its session goes on.
+  // The broker is elected while the session of its previous process is still valid.
   Assign(1, {kSelf, kTwo}, kSelf);
   Publish();
   EXPECT_FALSE(Summary(0).leader || Summary(1).leader);
-  // The registration itself needs touch no partition.
+  // The update with the registration does not have to change any partition.
   Register(kOurs);
   Publish();
   EXPECT_TRUE(Summary(0).leader && Summary(1).leader);
@@ -311,7 +313,7 @@ TEST_F(ReplicaSetTest, LeadsNothingBeforeItsRegistration) {
   EXPECT_TRUE(Summary(2).leader);
 }
 
-TEST_F(ReplicaSetTest, ACorruptLogIsGivenUpOnceOthersCountWithoutIt) {
+TEST_F(ReplicaSetTest, RemovesCorruptLogOncePartitionDoesNotDependOnIt) {
   constexpr Uuid kBefore{0, 1}, kOurs{0, 2};
   Register(kBefore);
   Publish(true);
@@ -324,7 +326,8 @@ TEST_F(ReplicaSetTest, ACorruptLogIsGivenUpOnceOthersCountWithoutIt) {
   for (int i = 0; i < 4; ++i) Corrupt(i);
   incarnation_ = kOurs;
   Start();
-  // While it was away: not in sync; eligible; in sync; nobody leads.
+  // After the downtime, replica 0 is out of sync, 1 is an eligible leader replica, 2 is in sync, and 3 has no
+  // leader.
   const auto away = [&](int index, NodeId leader) -> PartitionRegistration& {
     Assign(index, {kSelf, kTwo, kThree}, leader);
     Change(index).isr.assign({kTwo, kThree});
@@ -346,12 +349,12 @@ TEST_F(ReplicaSetTest, ACorruptLogIsGivenUpOnceOthersCountWithoutIt) {
   EXPECT_TRUE(Follows("2: 2"));
   CreateFiles();
   EXPECT_EQ(Directories(), (Names{"t-0", "t-0-delete", "t-1", "t-2", "t-3", "t-4"}));
-  // The others are in sync without it now.
+  // Replica 1 is no longer an eligible leader replica.
   away(1, kTwo).elr.clear();
   Publish();
   ASSERT_NE(Find(1), nullptr);
   EXPECT_TRUE(Follows("2: 3"));
-  // A crash finds the new log as it is.
+  // After a crash, the new empty log is loaded unchanged.
   closes_logs_ = false;
   Stop();
   incarnation_ = {};
@@ -379,7 +382,7 @@ TEST_F(ReplicaSetTest, ManyPartitionsChangeLeadersAtOnce) {
   EXPECT_LT(published_s, kSanitized ? 5 : 1);
 }
 
-TEST_F(ReplicaSetTest, OtherBrokersSettingsAreNotTakenOver) {
+TEST_F(ReplicaSetTest, IgnoresConfigChangesOfOtherBrokers) {
   using metadata::ConfigResource;
   using metadata::ConfigResourceType;
   Assign(0, {kSelf}, kSelf);

@@ -6,7 +6,7 @@
 #include "broker/replica/rules.h"
 
 namespace dohle::replica {
-// Whether it has come to be.
+// Returns true if `in_sync` is the proposed ISR.
 bool Replication::Pending::Is(const std::vector<NodeId>& in_sync) const {
   const std::vector<IsrMember>& proposed = proposal.isr.in_sync_replicas;
   return proposed.size() == in_sync.size() &&
@@ -39,14 +39,14 @@ Replication::Outcome Replication::Take(const Leadership& leadership, const Leade
     follower.id = id;
     if (!new_epoch) continue;
     const bool in_sync = Contains(leadership.in_sync_replicas, id);
-    // Of who isn't in the ISR nothing is assumed: the high watermark doesn't wait for it.
+    // A follower outside the ISR is not assumed to be caught up, so the high watermark does not wait for it.
     follower.caught_up_ms = in_sync ? view.now_ms : kNever;
     follower.last_fetch_ms = !began && in_sync ? view.now_ms : kNever;
     follower.leader_end_at_last_fetch = began ? kNoOffset : view.log_end_offset;
     follower.got_records = false;
     follower.refuses_since_ms = kNever;
     follower.has_fetched = false;
-    // Under a leader between, of which nothing was heard here, it may have been cut off.
+    // An epoch was skipped, and the leader of that epoch may have made the follower truncate its log.
     if (leadership.leader_epoch > leader_epoch_ + 1) follower.end = Offset(-1);
   }
   followers_ = std::move(followers);
@@ -69,7 +69,8 @@ FollowerVerdict Replication::NoteFetch(const FollowerFetch& fetch, const LeaderV
   const auto found = std::ranges::find(followers_, fetch.follower, &Follower::id);
   if (found == followers_.end()) return FollowerVerdict::kNotReplica;
   if (fetch.broker_epoch != BrokerEpoch(-1) && g_rules.check_broker_epochs) {
-    // From before the broker restarted: what it had then it may have lost (KIP-903).
+    // The fetch comes from before the broker's restart, and the broker may have lost those records since
+    // (KIP-903).
     const BrokerState state = brokers(fetch.follower);
     if (state.alive && state.epoch > fetch.broker_epoch) return FollowerVerdict::kStaleBrokerEpoch;
   }
@@ -77,7 +78,8 @@ FollowerVerdict Replication::NoteFetch(const FollowerFetch& fetch, const LeaderV
   if (fetch.fetch_offset >= view.log_end_offset) {
     follower.caught_up_ms = std::max(follower.caught_up_ms, view.now_ms);
   } else if (fetch.fetch_offset >= follower.leader_end_at_last_fetch) {
-    // It has what there was when it asked before; under a steady stream it never has all that there is.
+    // The follower has reached the log end as of its previous fetch, so it was caught up at that time. Under
+    // a steady load, it would never reach the current log end.
     follower.caught_up_ms = std::max(follower.caught_up_ms, follower.last_fetch_ms);
   }
   NoteRefusal(fetch, view.now_ms, follower);
@@ -93,7 +95,7 @@ FollowerVerdict Replication::NoteFetch(const FollowerFetch& fetch, const LeaderV
 void Replication::NoteAsking(const AskingFollower& asking, Offset end) {
   const auto follower = std::ranges::find(followers_, asking.id, &Follower::id);
   if (follower == followers_.end() || follower->end < end) return;
-  if (follower->broker_epoch != asking.broker_epoch) return;  // another life of it
+  if (follower->broker_epoch != asking.broker_epoch) return;  // The session is from another broker epoch.
   follower->caught_up_ms = std::max(follower->caught_up_ms, asking.since_ms);
   follower->last_fetch_ms = std::max(follower->last_fetch_ms, asking.since_ms);
 }
@@ -151,8 +153,11 @@ Offset Replication::Committed(const LeaderView& view, BrokerStateOf brokers) con
   if (!g_rules.high_watermark_waits) return std::max(committed, view.high_watermark);
   for (const Follower& follower : followers_) {
     if (follower.end >= committed) continue;
+    // A follower whose addition is pending counts, because the controller may already have added it to the
+    // ISR and could elect it.
     const bool counts = follower.in_sync || (pending_ && pending_->joins == follower.id) ||
-                        // Or it could never join: the high watermark would run away from it.
+                        // A follower that is about to join counts too. Otherwise, it might never reach the
+                        // high watermark.
                         (CaughtUp(follower, view) && Eligible(follower, brokers));
     if (counts) committed = follower.end;
   }
@@ -179,7 +184,8 @@ std::optional<Replication::Proposal> Replication::ProposeExpansion(NodeId id, co
   if (pending_ || in_flight_) return std::nullopt;
   const Follower* follower = Find(id);
   if (follower == nullptr || follower->in_sync) return std::nullopt;
-  // Not before it has what this leader began with: what was committed before lies below.
+  // A new leader's high watermark may be too low, but everything that earlier leaders have committed is below
+  // the start of its epoch. The follower must therefore reach both offsets.
   const bool lacks = follower->end < view.high_watermark || follower->end < epoch_start_;
   if (lacks && g_rules.join_caught_up) return std::nullopt;
   if (!Eligible(*follower, brokers) || Refuses(*follower, view)) return std::nullopt;
@@ -191,7 +197,7 @@ std::optional<Replication::Proposal> Replication::ProposeExpansion(NodeId id, co
 std::optional<Replication::Proposal> Replication::ProposeReturned(NodeId id, const LeaderView& view,
                                                                   BrokerStateOf brokers) {
   const Follower* follower = Find(id);
-  // What it has now only a fetch in this leader epoch and since its restart tells.
+  // Only a recent fetch from this leader epoch and the broker's current epoch shows which records it has now.
   const bool told = follower != nullptr && follower->has_fetched &&
                     view.now_ms - follower->last_fetch_ms <= kJustFetchedMs &&
                     follower->broker_epoch == brokers(id).epoch;
@@ -235,7 +241,7 @@ Replication::Outcome Replication::OnVerdict(uint64_t id, const IsrVerdict& verdi
   if (in_flight_ == id) in_flight_.reset();
   if (!pending_ || pending_->proposal.id != id) return Outcome::kNothing;
   if (pending_->hands_over && verdict.error == ErrorCode::kInvalidRequest) {
-    // The epochs were right, and nothing was changed.
+    // The controller does not support handovers. The epochs were valid, and it has changed nothing.
     handover_refused_ = leader_epoch_;
     pending_.reset();
     return Outcome::kNothing;
@@ -245,7 +251,7 @@ Replication::Outcome Replication::OnVerdict(uint64_t id, const IsrVerdict& verdi
       break;
     case ErrorCode::kOperationNotAttempted:
     case ErrorCode::kIneligibleReplica:
-      // The partition epoch was right and nothing was changed: as before.
+      // The partition epoch was current and the controller has changed nothing, so the old ISR still applies.
       pending_.reset();
       return Outcome::kNothing;
     case ErrorCode::kFencedLeaderEpoch:
@@ -256,7 +262,8 @@ Replication::Outcome Replication::OnVerdict(uint64_t id, const IsrVerdict& verdi
     case ErrorCode::kUnknownTopicId:
     case ErrorCode::kInvalidUpdateVersion:
     case ErrorCode::kInvalidRequest:
-      // The metadata will tell what there is now. Until then the larger ISR is the safe one to wait for.
+      // The state on the controller is unknown, so the proposal stays pending until the metadata arrives.
+      // Until then, it is safe to wait for the larger of the two ISRs.
       return Outcome::kNothing;
     default:
       in_flight_ = id;

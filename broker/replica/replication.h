@@ -1,9 +1,10 @@
-// What a partition's leader knows of its followers, and what follows from it: how far records are committed,
-// who joins and who leaves the ISR (KIP-392, 497, 841, 903, 966; Partition, Replica and ReplicaState of
-// Kafka).
+// Tracks the followers of a partition on its leader. It computes the high watermark, and proposes which
+// replicas join or leave the ISR (KIP-392, KIP-497, KIP-841, KIP-903, KIP-966). It corresponds to Kafka's
+// Partition, Replica and ReplicaState.
 //
-// Pure: time, offsets and what the metadata says of brokers come in, offsets and proposals come out. Belongs
-// to the partition's lane. Times are monotonic milliseconds. Every call costs O(replicas).
+// Replication is a pure state machine. Its inputs are the time, offsets and broker states, and its outputs
+// are offsets and ISR proposals. It is not thread-safe, and belongs to the partition's lane. Times are
+// monotonic milliseconds. The cost of a call depends only on the number of replicas.
 #pragma once
 
 #include <algorithm>
@@ -19,26 +20,26 @@
 
 namespace dohle::replica {
 
-// What the metadata says of a broker.
+// The state of a broker according to the metadata.
 struct BrokerState {
-  bool alive = false;  // registered and not fenced
+  bool alive = false;  // True if the broker is registered and not fenced.
   bool shutting_down = false;
   BrokerEpoch epoch{-1};
 };
 using BrokerStateOf = absl::FunctionRef<BrokerState(NodeId)>;
 
-// What a follower says of itself when it fetches.
+// The state that a follower reports in a Fetch request.
 struct FollowerFetch {
   NodeId follower = kNoNode;
-  BrokerEpoch broker_epoch{-1};  // -1: not told (below Fetch 15)
-  Offset fetch_offset{0};        // it has everything below
+  BrokerEpoch broker_epoch{-1};  // It is -1 before version 15 of Fetch.
+  Offset fetch_offset{0};        // The follower has all records below this offset.
   Offset log_start_offset{-1};
-  bool gets_records = false;  // with the answer
+  bool gets_records = false;  // True if the response to this fetch contains records.
 };
 
 enum class FollowerVerdict : uint8_t { kNoted, kNotReplica, kStaleBrokerEpoch };
 
-// The leader's own log, and the time.
+// The state of the leader's own log, and the current time.
 struct LeaderView {
   Offset log_end_offset{0};
   Offset high_watermark{0};
@@ -46,87 +47,105 @@ struct LeaderView {
   int64_t now_ms = 0;
 };
 
-// A replica that consumers may read from (KIP-392).
+// A replica from which consumers may read (KIP-392).
 struct ReadReplica {
   NodeId id = kNoNode;
   Offset log_end_offset{0};
-  int64_t behind_ms = 0;  // since it was last caught up
+  int64_t behind_ms = 0;  // The time since the replica was last caught up.
 };
 
 class Replication {
  public:
   static constexpr int64_t kNever = INT64_MIN / 2;
-  // For how long a follower may ask again and again for what it was sent. It can't write it: a full disk, as
-  // a rule, which would hold acks=all up for all of replica.lag.time.max.ms.
+  // The time for which a follower may keep fetching records that it has already received. Such a follower
+  // cannot write them, usually because its disk is full. It is removed from the ISR early, because it would
+  // otherwise block acks=all for the whole of replica.lag.time.max.ms.
   static constexpr int64_t kMostRefusalMs = 2000;
-  // How long ago at most who is back has fetched. Who is silent for longer may have lost its log.
+  // The maximum age of the last fetch that ProposeReturned() relies on. A follower that has been silent for
+  // longer may have lost its log.
   static constexpr int64_t kJustFetchedMs = 1000;
 
-  // `max_lag_ms`: replica.lag.time.max.ms.
+  // `self` is this broker, and `max_lag_ms` is replica.lag.time.max.ms.
   Replication(NodeId self, int64_t max_lag_ms) : self_(self), max_lag_ms_(max_lag_ms) {}
 
+  // The effect of a controller response or a metadata update on the pending proposal.
   enum class Outcome : uint8_t {
-    kExpanded,  // the ISR is what was proposed
-    kShrunk,
-    kNothing,  // of what was proposed
-    kRetry,    // propose again after a while: Again()
+    kExpanded,  // The proposed expansion has taken effect.
+    kShrunk,    // The proposed shrinking has taken effect.
+    kNothing,   // No proposal has taken effect.
+    kRetry,     // The caller should wait, and then send the proposal that Again() returns.
   };
 
-  // What the metadata says, newer than what is known. In a new leader epoch followers begin anew: of those in
-  // the ISR it is assumed that they were caught up just now. What was proposed is over.
+  // Applies `leadership`, which must be newer than the current state, and discards the pending proposal. A
+  // new leader epoch resets the followers' timers, and treats the members of the ISR as having just caught
+  // up.
   Outcome Take(const Leadership& leadership, const LeaderView& view);
-  // The records of this replica below `end` may be committed as far as it is concerned: they are as safe here
-  // as the topic asks.
+  // Records that the leader's own records below `end` are as durable as the topic requires. The high
+  // watermark never advances beyond this offset.
   void NoteOwnEnd(Offset end) { own_end_ = std::max(own_end_, end); }
 
+  // Returns true if `broker` is one of the followers.
   bool HasReplica(NodeId broker) const { return Find(broker) != nullptr; }
-  // As far as the controller has said.
+  // Returns true if `follower` is in the ISR that the controller has confirmed.
   bool InSync(NodeId follower) const;
-  // `fetch` reads from what `view` shows. A fetch that isn't noted changes nothing.
+  // Updates a follower's state from its fetch. `view` is the state of the log that the fetch has read.
+  // Nothing changes unless the result is kNoted.
   FollowerVerdict NoteFetch(const FollowerFetch& fetch, const LeaderView& view, BrokerStateOf brokers);
 
-  // Of who isn't heard of with each fetch, as there was nothing for it: it has been asking on. `end`: the
-  // log's until now, of which it has everything or isn't meant.
+  // Records that a follower was caught up until its latest fetch, although its fetch session skipped this
+  // idle partition. The caller calls this after an append, and `end` is the log end offset before that
+  // append. The call has no effect if the follower had not reached `end`.
   void NoteAsking(const AskingFollower& asking, Offset end);
 
-  // The high watermark that there may be by now; not lower than the one in `view`. It waits for the ISR, for
-  // who was proposed to join it, and for who is about to be.
+  // Returns the new high watermark, which is never lower than that in `view`. It waits for the members of the
+  // ISR, for a follower whose addition has been proposed, and for followers that are caught up and eligible
+  // to join. It does not advance while the ISR is smaller than min.insync.replicas (KIP-966).
   Offset Committed(const LeaderView& view, BrokerStateOf brokers) const;
-  // Whether enough replicas are in sync for acks=all: before an append, and after one has been committed.
+  // Returns true if the ISR is large enough to accept an append with acks=all. If min.insync.replicas exceeds
+  // the number of replicas, all replicas are enough.
   bool EnoughInSync(const LeaderView& view) const;
+  // Does the same check after the append was committed. It also counts a follower whose addition is pending.
   bool EnoughAfterAppend(const LeaderView& view) const;
 
-  // A proposal to the controller (without the partition's names), of which there is one at a time; nothing if
-  // there is nothing to propose. Its id is to come back with the verdict.
+  // An ISR change to send to the controller. The caller fills in the partition and the topic id, and passes
+  // `id` to OnVerdict() with the response. Only one proposal is pending at a time. The following methods
+  // return nothing if another proposal is pending or if no change is needed.
   struct Proposal {
     uint64_t id = 0;
     IsrProposal isr;
   };
+  // Proposes to add `follower` if it is eligible, and has reached both the high watermark and the start of
+  // the leader's epoch.
   std::optional<Proposal> ProposeExpansion(NodeId follower, const LeaderView& view, BrokerStateOf brokers);
-  // For one that fetched just before the metadata said that its broker is back. Its next fetch would ask for
-  // the same, but comes after replica.fetch.wait.max.ms only.
+  // Does the same for a follower that fetched just before the metadata showed its broker as unfenced. Its
+  // next fetch would have the same effect, but may take replica.fetch.wait.max.ms to arrive.
   std::optional<Proposal> ProposeReturned(NodeId follower, const LeaderView& view, BrokerStateOf brokers);
+  // Proposes to remove the followers that lag or that cannot write.
   std::optional<Proposal> ProposeShrinking(const LeaderView& view);
-  // Whether that is due now, and not with the next look at all followers: it keeps refusing what it is sent.
+  // Returns true if `follower` is in the ISR and has been unable to write for kMostRefusalMs. The caller
+  // should then call ProposeShrinking() immediately and not wait for the periodic check.
   bool HoldsUp(NodeId follower, const LeaderView& view) const;
-  // That this leader leaves, as it can't write any more: another of the ISR leads then. Not where that would
-  // leave too few of them, or one that hasn't everything; nor again in a leader epoch in which the controller
-  // didn't know how to (Apache's doesn't).
-  // A follower that has reached `required_end` counts as having everything.
+  // Proposes an ISR without this leader, which makes the controller elect another member. It is used if the
+  // leader cannot write or is damaged. Returns nothing unless CanHandOver() is true and every in-sync
+  // follower has reached the log end or `required_end`, whichever is lower.
   std::optional<Proposal> ProposeHandover(const LeaderView& view, Offset required_end = Offset(INT64_MAX));
-  // Returns false if a handover is impossible even after the followers have caught up.
+  // Returns false if a handover is impossible even after the followers have caught up. That is the case if
+  // the remaining ISR would be too small, or if the controller has already rejected a handover in this leader
+  // epoch. Apache Kafka's controller does not support handovers.
   bool CanHandOver(const LeaderView& view) const;
 
+  // Applies the controller's response to the proposal `id`.
   Outcome OnVerdict(uint64_t id, const IsrVerdict& verdict);
-  // The controller has said that another one leads in a newer epoch, which the metadata here doesn't tell
-  // yet. What this one would still append, or judge by its log, is void.
+  // Returns true if the controller has reported a newer leader epoch that is not in the local metadata yet.
+  // The caller must then neither append nor treat its own log as authoritative.
   bool deposed() const { return deposed_; }
-  // Nothing if newer metadata has come meanwhile.
+  // Returns the proposal `id` for a retry after Outcome::kRetry, or nothing if newer metadata has superseded
+  // it.
   std::optional<Proposal> Again(uint64_t id);
 
-  // The least log start offset of all live replicas (DeleteRecords).
+  // Returns the lowest log start offset of all live replicas, for DeleteRecords.
   Offset LowWatermark(Offset own_log_start, BrokerStateOf brokers) const;
-  // Those in sync that have `offset`; the leader first.
+  // Returns the leader, followed by the in-sync followers that have `offset`.
   std::vector<ReadReplica> ReadReplicas(Offset offset, const LeaderView& view) const;
 
   const std::vector<NodeId>& in_sync_replicas() const { return in_sync_; }
@@ -135,20 +154,20 @@ class Replication {
  private:
   struct Follower {
     NodeId id = kNoNode;
-    bool in_sync = false;  // as far as the controller has said
+    bool in_sync = false;  // True if the follower is in the confirmed ISR.
     Offset end{-1};
     Offset log_start{-1};
     Offset leader_end_at_last_fetch{-1};
     int64_t last_fetch_ms = kNever;
-    bool has_fetched = false;                 // in this leader epoch
-    int64_t caught_up_ms = kNever;            // when it last had everything that there was
-    bool got_records = false;                 // from `end` on
-    int64_t refuses_since_ms = kNever;        // asks for them again
-    std::optional<BrokerEpoch> broker_epoch;  // of the last fetch
+    bool has_fetched = false;                 // True if it has fetched in this leader epoch.
+    int64_t caught_up_ms = kNever;            // The last time at which it had the leader's whole log.
+    bool got_records = false;                 // True if it was sent the records at `end`.
+    int64_t refuses_since_ms = kNever;        // The time at which it first requested them again.
+    std::optional<BrokerEpoch> broker_epoch;  // The broker epoch in its last fetch.
   };
   struct Pending {
     Proposal proposal;
-    NodeId joins = kNoNode;  // kNoNode: the ISR is to shrink
+    NodeId joins = kNoNode;  // The follower to add, or kNoNode if the ISR shrinks.
     bool hands_over = false;
 
     bool Is(const std::vector<NodeId>& in_sync) const;
@@ -175,8 +194,10 @@ class Replication {
   uint64_t last_id_ = 0;
   LeaderEpoch handover_refused_ = kNoLeaderEpoch;
   bool deposed_ = false;
-  std::optional<Pending> pending_;     // counts until the controller or the metadata has spoken
-  std::optional<uint64_t> in_flight_;  // of which the verdict is awaited, even if it doesn't matter any more
+  // The proposal that may have taken effect. It counts until the controller or the metadata has decided it.
+  std::optional<Pending> pending_;
+  // The id of the proposal whose response is outstanding, even if the metadata has superseded it.
+  std::optional<uint64_t> in_flight_;
 };
 
 }  // namespace dohle::replica

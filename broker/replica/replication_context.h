@@ -1,4 +1,5 @@
-// What partitions that lead need of the rest of the broker to be replicated. One per broker; outlives them.
+// Bundles the services that a leader partition needs from the broker for replication. Each broker has one
+// context, which must outlive its partitions.
 #pragma once
 
 #include <cstdint>
@@ -13,11 +14,12 @@
 namespace dohle::replica {
 
 struct ReplicationContext {
-  IsrUpdates* isr_updates = nullptr;  // null: ISRs change by the metadata only
-  env::Executor* executor = nullptr;  // where proposals wait for their verdict; with isr_updates
+  IsrUpdates* isr_updates = nullptr;  // If this is null, only the metadata changes ISRs.
+  env::Executor* executor = nullptr;  // The executor that runs proposals. `isr_updates` requires it.
   const env::Clock* clock = nullptr;
-  std::function<BrokerState(NodeId)> broker_state;  // as of now; any thread, within lanes
-  int64_t max_lag_ms = 30'000;                      // replica.lag.time.max.ms
+  // Returns the current state of a broker. It is called from any thread and within lanes.
+  std::function<BrokerState(NodeId)> broker_state;
+  int64_t max_lag_ms = 30'000;  // replica.lag.time.max.ms
   metrics::Counter isr_expands;
   metrics::Counter isr_shrinks;
   metrics::Counter failed_isr_updates;

@@ -1,5 +1,5 @@
-// A leader, its followers and a controller at random. What must never happen: the high watermark passes a
-// replica that the controller could make the leader. What must happen: once all goes well, all are in sync.
+// Runs a leader, its followers and a controller in random order. The high watermark must never pass a replica
+// that the controller could elect. Once the faults stop, all replicas must join the ISR.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -64,7 +64,7 @@ class World {
     Advance();
   }
 
-  // No more trouble: everything is delivered, everybody fetches.
+  // Stops the faults, delivers all messages, and lets every follower catch up.
   void Settle() {
     for (auto& [id, state] : brokers_) state.alive = true;
     Announce();
@@ -96,7 +96,7 @@ class World {
 
   void Fetch(NodeId id) {
     const auto states = [this](NodeId broker) { return StateOf(broker); };
-    // What the last answer gave, or less.
+    // The follower has appended a random part of the available records.
     positions_[id] += Below(static_cast<int>(view_.log_end_offset - positions_[id]) + 1);
     const FollowerFetch fetch{id, brokers_[id].epoch, positions_[id], Offset(0)};
     if (machine_.NoteFetch(fetch, view_, states) != FollowerVerdict::kNoted) return;
@@ -109,7 +109,7 @@ class World {
     proposals_.push_back(*std::move(proposal));
   }
 
-  // The controller takes up what is proposed, as AlterPartition does.
+  // Lets the controller process the next proposal, as AlterPartition does.
   void Decide() {
     if (proposals_.empty()) return;
     const Replication::Proposal proposal = proposals_.front();
@@ -170,7 +170,7 @@ class World {
     expansions_ += machine_.Take(next.leadership, view_) == Replication::Outcome::kExpanded;
   }
 
-  // A follower is fenced, comes back, or restarts; the leader gets a new epoch.
+  // Fences or restarts a follower, or gives the leader a new epoch.
   void Disturb() {
     const NodeId id(2 + Below(kReplicas - 1));
     BrokerState& state = brokers_[id];
@@ -201,9 +201,9 @@ class World {
   std::mt19937_64 random_;
   LeaderView view_{.log_end_offset = Offset(0), .high_watermark = Offset(0), .now_ms = 1000};
   Replication machine_{NodeId(1), kLagMs};
-  LeaderEpoch leader_epoch_{0};            // that the leader knows
-  Leadership truth_;                       // the controller's
-  std::map<NodeId, BrokerState> brokers_;  // the controller's
+  LeaderEpoch leader_epoch_{0};            // The epoch that the leader knows.
+  Leadership truth_;                       // The partition's state on the controller.
+  std::map<NodeId, BrokerState> brokers_;  // The brokers' states on the controller.
   std::map<NodeId, BrokerState> seen_brokers_;
   std::map<NodeId, Offset> positions_;
   std::deque<Replication::Proposal> proposals_;
@@ -212,7 +212,7 @@ class World {
   int expansions_ = 0;
 };
 
-TEST(ReplicationPropertyTest, WhatIsCommittedIsOnEveryPossibleLeader) {
+TEST(ReplicationPropertyTest, CommittedRecordsAreOnEveryElectableReplica) {
   const uint64_t seed = env::TestSeed();
   SCOPED_TRACE(::testing::Message() << "DOHLE_SEED=" << seed);
   int expansions = 0;

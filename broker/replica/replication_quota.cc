@@ -9,9 +9,10 @@
 namespace dohle::replica {
 namespace {
 
-// How much of the past that wasn't used may be made up for. Between brokers, with more, such as Kafka's
-// window of a second, a reassignment begins with as much at full speed, for which producers wait. Between
-// directories copies are looked after once a second only (MaintenanceOptions::move_interval).
+// The length of idle time whose unused quota may be spent in a burst. The burst between brokers is short,
+// because with a window of one second, as in Kafka, a reassignment would start at full speed and delay
+// producers. The burst between directories must cover a whole second, because moves are continued only that
+// often (MaintenanceOptions::move_interval).
 constexpr int64_t kBurstUs = 100'000;
 constexpr int64_t kBurstOfMovesUs = 1'000'000;
 
@@ -68,7 +69,7 @@ void ReplicationQuota::Update(const metadata::MetadataUpdate& update) {
   }
   if (broker_changed) {
     const int64_t rate = RateOf(*update.after, node_id_, RateName(side_));
-    // What was copied at another rate is no debt at this one.
+    // Bytes that were copied at the old rate do not count against the new one.
     if (bytes_per_second_.exchange(rate, std::memory_order_relaxed) != rate) {
       free_at_us_.store(0);
       ++version_;

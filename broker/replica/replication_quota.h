@@ -1,14 +1,19 @@
-// How fast throttled replicas may be copied (KIP-73): a rate for this broker as leader and one as follower
-// (`leader.replication.throttled.rate`, `follower.replication.throttled.rate`, dynamic broker configs), one
-// for all that moves between its log directories (`replica.alter.log.dirs.io.max.bytes.per.second`, KIP-113),
-// and which replicas the first two are for (`….replication.throttled.replicas` of topics). Replicas that are
-// in sync are never held back. As leader only those count that aren't; Kafka counts all, so that there a busy
-// partition's followers that are in sync can leave nothing of the rate to the one that is being copied.
+// Limits the rate at which throttled replicas are copied. A broker has three quotas, whose rates are dynamic
+// broker configs:
+// - leader.replication.throttled.rate limits what it sends as a leader (KIP-73).
+// - follower.replication.throttled.rate limits what it fetches as a follower (KIP-73).
+// - replica.alter.log.dirs.io.max.bytes.per.second limits all moves between its log directories (KIP-113).
 //
-// What was copied is paid for afterwards: the rate holds on average, one answer may exceed it. Kafka measures
-// in windows instead (replication.quota.window.num of them); over minutes both come to the same.
+// The topic configs leader.replication.throttled.replicas and follower.replication.throttled.replicas select
+// the replicas for the first two. In-sync replicas are never delayed, and a leader does not count their
+// traffic. Kafka does count it, so that the in-sync followers of a busy partition can use up the whole rate
+// and starve the replica that is being copied.
 //
-// Update comes from the metadata publisher, everything else from any thread. Nothing locks.
+// Bytes are charged after they were copied. The rate therefore holds on average, but a single response may
+// exceed it. Kafka measures the rate in windows instead (replication.quota.window.num). Over several minutes,
+// the results are the same.
+//
+// Only the metadata publisher calls Update(). All other methods are thread-safe.
 #pragma once
 
 #include <atomic>
@@ -31,19 +36,21 @@ class ReplicationQuota {
 
   void Update(const metadata::MetadataUpdate& update);
 
+  // Returns true if a rate is set and the topic config selects this broker's replica of `partition`.
   bool IsThrottled(const TopicPartition& partition) const;
-  // Notes that `bytes` of a throttled replica were copied. When more may be; not later than `now_ms` if at
-  // once. `now_ms`: of a clock that doesn't go back.
+  // Charges `bytes` to the quota. Returns the time at which copying may continue, which is at most `now_ms`
+  // if no wait is needed. `now_ms` must come from a monotonic clock.
   int64_t Record(uint64_t bytes, int64_t now_ms);
-  // Likewise, without noting anything.
+  // Returns the time at which copying may continue, without charging anything.
   int64_t free_at_ms() const { return free_at_us_.load(std::memory_order_relaxed) / 1000; }
-  // Whether that replica has to wait, unless it is in sync.
+  // Returns true if the replica is throttled and the quota is exhausted. The caller exempts in-sync replicas.
   bool HoldsBack(const TopicPartition& partition, int64_t now_ms) const {
     return free_at_ms() > now_ms && IsThrottled(partition);
   }
+  // Returns the rate, or INT64_MAX if there is no limit.
   int64_t bytes_per_second() const { return bytes_per_second_.load(std::memory_order_relaxed); }
   // Increases whenever the rate or the set of throttled replicas changes. Delays that were computed for an
-  // older version are void.
+  // older version no longer apply.
   uint64_t version() const { return version_.load(); }
 
  private:

@@ -34,7 +34,7 @@ TEST_F(ReplicationQuotaTest, ThrottlesTheReplicasThatAreNamed) {
   Set(ConfigResourceType::kTopic, "t", {{"follower.replication.throttled.replicas", "0:3,1:2,5:3"}});
   Set(ConfigResourceType::kTopic, "all", {{"follower.replication.throttled.replicas", "*"}});
   Set(ConfigResourceType::kTopic, "led", {{"leader.replication.throttled.replicas", "*"}});
-  EXPECT_FALSE(Throttled("t", 0));  // there is no rate
+  EXPECT_FALSE(Throttled("t", 0));  // No rate is set yet.
   Set(ConfigResourceType::kBroker, "3", {{"follower.replication.throttled.rate", "1000"}});
   EXPECT_TRUE(Throttled("t", 0));
   EXPECT_FALSE(Throttled("t", 1));
@@ -61,20 +61,20 @@ TEST_F(ReplicationQuotaTest, TheRateHoldsOnAverage) {
   }
   EXPECT_GE(copied, 100'000U);
   EXPECT_LE(copied, 102'000U);
-  // What wasn't used isn't saved up for longer than a tenth of a second.
+  // Unused quota accumulates for at most a tenth of a second.
   now_ms += 50'000;
   EXPECT_LE(quota_.Record(100, now_ms), now_ms);
   EXPECT_EQ(quota_.Record(1000, now_ms), now_ms + 1000);
 }
 
-TEST_F(ReplicationQuotaTest, AnotherRateBeginsAnew) {
+TEST_F(ReplicationQuotaTest, ChangedRateResetsDebt) {
   Set(ConfigResourceType::kBroker, "3", {{"follower.replication.throttled.rate", "1"}});
   EXPECT_GT(quota_.Record(1'000'000, 1'000'000), 100'000'000);
   Set(ConfigResourceType::kBroker, "3", {{"follower.replication.throttled.rate", "1000"}});
   EXPECT_LE(quota_.Record(50, 1'000'000), 1'000'000);
 }
 
-TEST(MoveQuotaTest, IsForAllReplicasAtTheirRate) {
+TEST(MoveQuotaTest, AppliesRateToAllMoves) {
   ReplicationQuota quota{ReplicationQuota::Side::kDirectories, NodeId(3)};
   metadata::MetadataUpdate update;
   update.before = std::make_shared<const metadata::MetadataImage>();

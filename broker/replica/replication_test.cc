@@ -17,7 +17,7 @@ using Outcome = Replication::Outcome;
 
 constexpr int64_t kLagMs = 1000;
 
-// Leader 1 with followers 2 and 3, all alive under broker epoch 100 + id.
+// Broker 1 is the leader, and brokers 2 and 3 are followers. All are alive, with the broker epoch 100 + id.
 class ReplicationTest : public ::testing::Test {
  protected:
   ReplicationTest() {
@@ -38,7 +38,7 @@ class ReplicationTest : public ::testing::Test {
     machine_->NoteOwnEnd(view_.log_end_offset);
     Advance();
   }
-  // What a partition does on every fetch of a follower.
+  // Performs the steps that Partition performs for every fetch of a follower.
   FollowerVerdict Fetch(int32_t follower, int64_t offset, int64_t broker_epoch = 0) {
     FollowerFetch fetch{NodeId(follower), BrokerEpoch(broker_epoch == 0 ? 100 + follower : broker_epoch),
                         Offset(offset), Offset(0), Offset(offset) < view_.log_end_offset};
@@ -104,16 +104,16 @@ TEST_F(ReplicationTest, TheHighWatermarkWaitsForTheSlowestInSync) {
   EXPECT_FALSE(proposal_);
 }
 
-TEST_F(ReplicationTest, ItNeverGoesBack) {
+TEST_F(ReplicationTest, HighWatermarkNeverDecreases) {
   Lead({1, 2, 3});
   Fetch(2, 10);
   Fetch(3, 10);
   EXPECT_EQ(high_watermark(), 10);
-  Fetch(3, 4);  // it lost its disk
+  Fetch(3, 4);  // The follower has lost its disk.
   EXPECT_EQ(high_watermark(), 10);
 }
 
-TEST_F(ReplicationTest, WhoFetchedBeforeItsBrokerWasBackJoinsOnceItIs) {
+TEST_F(ReplicationTest, FollowerThatFetchedWhileFencedJoinsWhenUnfenced) {
   Lead({1, 3});
   brokers_[NodeId(2)].alive = false;
   EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states())) << "nothing has come from it";
@@ -130,7 +130,7 @@ TEST_F(ReplicationTest, WhoFetchedBeforeItsBrokerWasBackJoinsOnceItIs) {
   EXPECT_EQ(Proposed(), Ids({1, 2, 3}));
 }
 
-TEST_F(ReplicationTest, WhatFollowersHadBeforeAnUnseenLeaderCountsNoMore) {
+TEST_F(ReplicationTest, ForgetsFollowerOffsetsAfterSkippedLeaderEpoch) {
   Lead({1, 2, 3});
   Fetch(2, 10);
   Fetch(3, 7);
@@ -141,7 +141,7 @@ TEST_F(ReplicationTest, WhatFollowersHadBeforeAnUnseenLeaderCountsNoMore) {
   EXPECT_EQ(high_watermark(), 10);
 }
 
-TEST_F(ReplicationTest, OfWhoHasNotFetchedInThisEpochNothingIsAssumed) {
+TEST_F(ReplicationTest, FollowerMustFetchInCurrentEpochToJoin) {
   Lead({1, 3});
   brokers_[NodeId(2)].alive = false;
   Fetch(2, 10);
@@ -150,10 +150,10 @@ TEST_F(ReplicationTest, OfWhoHasNotFetchedInThisEpochNothingIsAssumed) {
   EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states()));
 }
 
-TEST_F(ReplicationTest, WhatIsNotSafeHereIsNotCommitted) {
+TEST_F(ReplicationTest, DoesNotCommitRecordsThatLeaderHasNotFlushed) {
   Lead({1});
   EXPECT_EQ(high_watermark(), 10);
-  view_.log_end_offset = Offset(20);  // appended, and still to be flushed
+  view_.log_end_offset = Offset(20);  // These records are appended but not flushed.
   Advance();
   EXPECT_EQ(high_watermark(), 10);
   machine_->NoteOwnEnd(Offset(15));
@@ -161,7 +161,7 @@ TEST_F(ReplicationTest, WhatIsNotSafeHereIsNotCommitted) {
   EXPECT_EQ(high_watermark(), 15);
 }
 
-TEST_F(ReplicationTest, NotBelowTheMinimumOfReplicas) {
+TEST_F(ReplicationTest, DoesNotCommitBelowMinInSyncReplicas) {
   view_.min_in_sync_replicas = 2;
   Lead({1});
   EXPECT_FALSE(machine_->EnoughInSync(view_));
@@ -179,7 +179,7 @@ TEST_F(ReplicationTest, AMinimumBeyondAllReplicasMeansAllOfThem) {
   EXPECT_FALSE(machine_->EnoughInSync(view_));
 }
 
-TEST_F(ReplicationTest, WhoHasWhatIsCommittedJoins) {
+TEST_F(ReplicationTest, FollowerJoinsAtHighWatermark) {
   view_.log_end_offset = Offset(5);
   Lead({1, 2});
   Append(5);
@@ -199,9 +199,10 @@ TEST_F(ReplicationTest, WhoHasWhatIsCommittedJoins) {
   EXPECT_EQ(high_watermark(), 15);
 }
 
-TEST_F(ReplicationTest, NotBeforeItHasWhatTheLeaderBeganWith) {
+TEST_F(ReplicationTest, FollowerMustReachStartOfLeaderEpochToJoin) {
   Lead({1});
-  view_.high_watermark = Offset(5);  // what of 5 to 10 was committed this leader can't know
+  // The new leader cannot know which of the offsets 5 to 9 were committed.
+  view_.high_watermark = Offset(5);
   Fetch(2, 8);
   EXPECT_FALSE(proposal_);
   Fetch(2, 10);
@@ -241,7 +242,7 @@ TEST_F(ReplicationTest, BrokerEpochs) {
   EXPECT_TRUE(proposal_);
 }
 
-TEST_F(ReplicationTest, WhoLagsLeaves) {
+TEST_F(ReplicationTest, LaggingFollowerLeavesIsr) {
   Lead({1, 2, 3});
   Fetch(2, 10);
   Fetch(3, 10);
@@ -257,14 +258,14 @@ TEST_F(ReplicationTest, WhoLagsLeaves) {
   EXPECT_EQ(high_watermark(), 20);
 }
 
-TEST_F(ReplicationTest, WhoCantWriteWhatItIsSentLeavesSoon) {
+TEST_F(ReplicationTest, FollowerThatCannotWriteLeavesIsrEarly) {
   machine_.emplace(NodeId(1), 30'000);
   Lead({1, 2, 3});
   Fetch(2, 10);
   Fetch(3, 10);
   Append(10);
   Fetch(2, 20);
-  Fetch(3, 10);  // the first time that it is sent them
+  Fetch(3, 10);  // The follower receives these records for the first time.
   view_.now_ms += 10 * Replication::kMostRefusalMs;
   EXPECT_FALSE(machine_->HoldsUp(NodeId(3), view_)) << "it may be writing";
   Fetch(3, 10);
@@ -285,7 +286,7 @@ TEST_F(ReplicationTest, WhoCantWriteWhatItIsSentLeavesSoon) {
   EXPECT_EQ(Proposed(), (Ids{1, 2, 3})) << "there is room again";
 }
 
-TEST_F(ReplicationTest, WhoRefusesDoesNotJoin) {
+TEST_F(ReplicationTest, FollowerThatCannotWriteDoesNotJoin) {
   machine_.emplace(NodeId(1), 30'000);
   view_.min_in_sync_replicas = 2;
   Lead({1});
@@ -302,7 +303,7 @@ TEST_F(ReplicationTest, WhoRefusesDoesNotJoin) {
   EXPECT_FALSE(proposal_);
 }
 
-TEST_F(ReplicationTest, WhoHasAllNeverLags) {
+TEST_F(ReplicationTest, FollowerAtLogEndNeverLags) {
   Lead({1, 2, 3});
   Fetch(2, 10);
   Fetch(3, 10);
@@ -310,18 +311,18 @@ TEST_F(ReplicationTest, WhoHasAllNeverLags) {
   EXPECT_FALSE(machine_->ProposeShrinking(view_));
 }
 
-TEST_F(ReplicationTest, UnderASteadyStreamWhoKeepsUpStays) {
+TEST_F(ReplicationTest, FollowerThatKeepsUpWithSteadyLoadStaysInIsr) {
   Lead({1, 2});
   for (int i = 0; i < 100; ++i) {
     const Offset seen = view_.log_end_offset;
-    Append(7);  // while the answer was under way
+    Append(7);  // These records arrive while the response is in flight.
     view_.now_ms += kLagMs / 2;
     Fetch(2, seen.value());
     EXPECT_FALSE(machine_->ProposeShrinking(view_)) << i;
   }
 }
 
-TEST_F(ReplicationTest, WhoIsAboutToJoinIsWaitedFor) {
+TEST_F(ReplicationTest, HighWatermarkWaitsForFollowerAboutToJoin) {
   view_.log_end_offset = Offset(5);
   Lead({1});
   Fetch(2, 5);
@@ -334,7 +335,7 @@ TEST_F(ReplicationTest, WhoIsAboutToJoinIsWaitedFor) {
   EXPECT_EQ(high_watermark(), 10);
 }
 
-TEST_F(ReplicationTest, OfANewLeaderTheInSyncHaveTheirTime) {
+TEST_F(ReplicationTest, NewLeaderGivesInSyncFollowersFullLagTime) {
   Lead({1, 2, 3});
   view_.now_ms += kLagMs;
   EXPECT_FALSE(machine_->ProposeShrinking(view_));
@@ -349,7 +350,7 @@ struct Refusal {
   bool may_propose_again;
 };
 
-TEST_F(ReplicationTest, EveryVerdict) {
+TEST_F(ReplicationTest, HandlesEachAlterPartitionError) {
   const Refusal refusals[] = {
       {ErrorCode::kOperationNotAttempted, Outcome::kNothing, true},
       {ErrorCode::kIneligibleReplica, Outcome::kNothing, true},
@@ -373,7 +374,7 @@ TEST_F(ReplicationTest, EveryVerdict) {
     proposal_.reset();
     Fetch(2, 10);
     EXPECT_EQ(proposal_.has_value(), refusal.may_propose_again);
-    // The metadata settles it.
+    // New metadata resolves the pending proposal.
     Lead({1}, 1, 2);
     if (refusal.outcome == Outcome::kRetry) {
       EXPECT_FALSE(machine_->Again(1));
@@ -383,7 +384,7 @@ TEST_F(ReplicationTest, EveryVerdict) {
   }
 }
 
-TEST_F(ReplicationTest, ALeaderThatCantWriteHandsOverToWhoHasEverything) {
+TEST_F(ReplicationTest, HandsOverOnlyWhenFollowersHaveAllRecords) {
   view_.min_in_sync_replicas = 2;
   Lead({1, 2, 3});
   Fetch(2, 10);
@@ -398,7 +399,7 @@ TEST_F(ReplicationTest, ALeaderThatCantWriteHandsOverToWhoHasEverything) {
   EXPECT_FALSE(machine_->ProposeHandover(view_)) << "the metadata will say who leads";
   EXPECT_TRUE(machine_->deposed()) << "nothing is appended meanwhile";
 
-  // Not where too few would be left.
+  // No handover is proposed if the remaining ISR would be too small.
   Lead({1, 2}, 2, 2);
   EXPECT_FALSE(machine_->deposed());
   Fetch(2, 10);
@@ -408,7 +409,7 @@ TEST_F(ReplicationTest, ALeaderThatCantWriteHandsOverToWhoHasEverything) {
   EXPECT_FALSE(machine_->ProposeHandover(view_));
 }
 
-TEST_F(ReplicationTest, AControllerThatKnowsNoHandoverIsntAskedAgain) {
+TEST_F(ReplicationTest, DoesNotRetryHandoverThatControllerRejected) {
   Lead({1, 2, 3});
   Fetch(2, 10);
   Fetch(3, 10);
@@ -416,7 +417,7 @@ TEST_F(ReplicationTest, AControllerThatKnowsNoHandoverIsntAskedAgain) {
   ASSERT_TRUE(proposal_);
   EXPECT_EQ(Answer(ErrorCode::kInvalidRequest), Outcome::kNothing);
   EXPECT_FALSE(machine_->ProposeHandover(view_));
-  // The ISR changes as ever.
+  // Other ISR changes still work.
   view_.now_ms += kLagMs + 1;
   Append(1);
   Fetch(2, 11);
@@ -429,7 +430,7 @@ TEST_F(ReplicationTest, AControllerThatKnowsNoHandoverIsntAskedAgain) {
   EXPECT_TRUE(machine_->ProposeHandover(view_)) << "in a new leader epoch";
 }
 
-TEST_F(ReplicationTest, VerdictsOfThePastAreIgnored) {
+TEST_F(ReplicationTest, IgnoresStaleControllerResponses) {
   Lead({1});
   Fetch(2, 10);
   EXPECT_EQ(Answer(ErrorCode::kNone, {1, 2}, 0), Outcome::kNothing) << "an older partition epoch";
@@ -439,7 +440,7 @@ TEST_F(ReplicationTest, VerdictsOfThePastAreIgnored) {
   EXPECT_EQ(machine_->in_sync_replicas(), (std::vector<NodeId>{NodeId(1), NodeId(3)}));
 }
 
-TEST_F(ReplicationTest, TheMetadataMayBringWhatWasProposed) {
+TEST_F(ReplicationTest, MetadataCanConfirmProposalBeforeResponse) {
   Lead({1});
   Fetch(2, 10);
   Lead({1, 2}, 1, 2);
@@ -447,7 +448,7 @@ TEST_F(ReplicationTest, TheMetadataMayBringWhatWasProposed) {
   EXPECT_EQ(Answer(ErrorCode::kNone, {1, 2}), Outcome::kNothing) << "it counts once";
 }
 
-TEST_F(ReplicationTest, AFencedFollowerHoldsNobodyUp) {
+TEST_F(ReplicationTest, FencedFollowerDoesNotBlockHighWatermark) {
   Lead({1, 2, 3});
   Fetch(2, 10);
   Fetch(3, 6);
@@ -457,7 +458,7 @@ TEST_F(ReplicationTest, AFencedFollowerHoldsNobodyUp) {
   EXPECT_EQ(high_watermark(), 10);
 }
 
-TEST_F(ReplicationTest, LowWatermarkIsThatOfTheLiving) {
+TEST_F(ReplicationTest, LowWatermarkIgnoresDeadReplicas) {
   Lead({1, 2, 3});
   machine_->NoteFetch({NodeId(2), BrokerEpoch(102), Offset(10), Offset(4)}, view_, states());
   machine_->NoteFetch({NodeId(3), BrokerEpoch(103), Offset(10), Offset(2)}, view_, states());

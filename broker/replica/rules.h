@@ -1,19 +1,27 @@
-// The rules that make replication safe, one by one, so that tests can show what each of them is for: with any
-// of them off the simulation of the cluster finds broken promises (tests/sim/sim_rules_test.cc). Nothing but
-// a test turns one off, before anything runs.
+// Defines a switch for each rule that makes replication safe, so that tests can prove that every rule is
+// needed. If any of them is turned off, the cluster simulation finds a violated guarantee
+// (tests/sim/sim_rules_test.cc). Only tests turn a rule off, and they do so before any broker starts.
 #pragma once
 
 namespace dohle::replica {
 
 struct ReplicationRules {
-  bool high_watermark_waits = true;       // for every replica in sync
-  bool read_below_high_watermark = true;  // clients see what is committed only
-  bool find_divergence = true;            // a follower's end that isn't the leader's is cut off (KIP-320)
-  bool min_in_sync_replicas = true;       // with fewer nothing is committed (min.insync.replicas)
-  bool join_caught_up = true;             // nobody joins the ISR who lacks what is committed
-  bool check_broker_epochs = true;        // a broker's earlier life says nothing of what it has (KIP-903)
-  bool check_sequences = true;            // of idempotent producers: no repetition, no gap (KIP-98)
-  bool flush_before_answer = true;        // flush.messages
+  // The high watermark waits for every in-sync replica.
+  bool high_watermark_waits = true;
+  // Consumers read only committed records.
+  bool read_below_high_watermark = true;
+  // A follower's records that diverge from the leader's log are truncated (KIP-320).
+  bool find_divergence = true;
+  // Nothing is committed while fewer replicas than min.insync.replicas are in sync.
+  bool min_in_sync_replicas = true;
+  // A replica joins the ISR only if it has all committed records.
+  bool join_caught_up = true;
+  // A fetch from before a broker's restart is no evidence of the records that it has now (KIP-903).
+  bool check_broker_epochs = true;
+  // Duplicates and gaps in the sequence numbers of idempotent producers are detected (KIP-98).
+  bool check_sequences = true;
+  // An append is acknowledged only after the flush that flush.messages requires.
+  bool flush_before_answer = true;
 };
 
 inline constinit ReplicationRules g_rules;

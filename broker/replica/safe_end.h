@@ -1,4 +1,4 @@
-// How far a log may count on this broker, for its own part.
+// Determines how much of the local log may count towards the high watermark.
 #pragma once
 
 #include "broker/replica/rules.h"
@@ -6,7 +6,7 @@
 
 namespace dohle::replica {
 
-// The records below are as safe here as the topic asks.
+// Returns the offset below which the records are as durable on this broker as flush.messages requires.
 inline Offset SafeEnd(const storage::Log& log) {
   return g_rules.flush_before_answer ? storage::SafeEndOffset(log) : log.log_end_offset();
 }

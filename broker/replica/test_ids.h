@@ -1,4 +1,4 @@
-// For tests of this folder: a broker, others, and a topic.
+// Defines the broker ids and the topic id that the replica tests share.
 #pragma once
 
 #include "lib/base/ids.h"

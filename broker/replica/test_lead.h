@@ -1,5 +1,5 @@
-// Partitions with replicas: a leader, followers made by hand, a controller that says what the test says.
-// Virtual time; one executor.
+// Defines a fixture for replicated partitions. The test drives the followers and the controller by hand.
+// Everything runs on one executor in simulated time.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -19,7 +19,7 @@ namespace dohle::replica {
 
 inline constexpr int64_t kLagMs = 10'000;
 
-// A controller that answers when the test says so.
+// A controller that responds only when the test allows it.
 class FakeIsrUpdates : public IsrUpdates {
  public:
   env::Task<StatusOr<IsrVerdict>> Propose(IsrProposal proposal) override {
@@ -44,8 +44,8 @@ class FakeIsrUpdates : public IsrUpdates {
   }
 
   std::vector<IsrProposal> proposals;
-  std::shared_ptr<env::OneShot<bool>> answer;  // Set: the last proposal is accepted
-  std::optional<kafka::ErrorCode> error;       // at once, of all
+  std::shared_ptr<env::OneShot<bool>> answer;  // Setting this accepts the last proposal.
+  std::optional<kafka::ErrorCode> error;       // If set, every proposal fails immediately with this error.
 };
 
 class LeadTest : public ::testing::Test {
@@ -59,7 +59,7 @@ class LeadTest : public ::testing::Test {
     for (const int32_t id : {1, 2, 3}) brokers_[NodeId(id)] = {true, false, BrokerEpoch(100 + id)};
     config_.flush_messages = INT64_MAX;
   }
-  // Partitions don't outlive the chains that use them.
+  // The crash destroys the suspended coroutines while their partitions still exist.
   ~LeadTest() override { node_.Crash(env::SimNode::Death::kProcess); }
 
   std::shared_ptr<Partition> Open(int32_t node_id, Offset high_watermark = Offset(0)) {
@@ -67,7 +67,7 @@ class LeadTest : public ::testing::Test {
     EXPECT_TRUE(options.file_system->CreateDirectories(options.directory).ok());
     return PartitionOf(node_id, *storage::Log::Open(options), high_watermark);
   }
-  // Of a new topic: without files yet.
+  // Opens the partition of a new topic, whose log has no files yet.
   std::shared_ptr<Partition> OpenNew(int32_t node_id) {
     return PartitionOf(node_id, storage::Log::Begin(OptionsOf(node_id), TopicId(0, 7)), Offset(0));
   }
@@ -121,7 +121,7 @@ class LeadTest : public ::testing::Test {
     options.acks_all = acks_all;
     co_return co_await partition->Append(batch, options);
   }
-  // As Produce with acks=all.
+  // Simulates a Produce request with acks=all.
   static env::Task<Status> Produce(std::shared_ptr<Partition> partition, int records,
                                    absl::Duration timeout = absl::Seconds(30)) {
     auto appended = co_await AppendTo(partition, records, true);
@@ -130,7 +130,7 @@ class LeadTest : public ::testing::Test {
     co_return co_await partition->WaitUntilCommitted(appended->last_offset + 1, appended->leader_epoch,
                                                      timeout);
   }
-  // As a follower's Fetch.
+  // Simulates a follower's Fetch request.
   FetchedPartition Fetch(Partition& partition, int32_t follower, int64_t offset, int32_t leader_epoch = 0,
                          int32_t last_fetched_epoch = -1, std::shared_ptr<FetchListener> listener = nullptr) {
     FetchOptions options;
@@ -147,7 +147,7 @@ class LeadTest : public ::testing::Test {
   }
   Offset HighWatermark(Partition& partition) { return Run(partition.Summarize()).high_watermark; }
 
-  // One round of a follower: fetches and takes over what it is told. Whether anything was to do.
+  // Lets the follower fetch once and apply the response. Returns true if it appended or truncated anything.
   bool Follow(Partition& leader, Partition& follower, int32_t id) {
     const FetchPosition at = Run(follower.FollowPosition());
     EXPECT_EQ(at.leader, NodeId(1));

@@ -1,4 +1,5 @@
-// For tests of ReplicaFetchers: a broker that follows partitions of a scripted leader, in virtual time.
+// Defines the fixture for the tests of ReplicaFetchers, in which a broker follows a scripted leader in
+// simulated time.
 #pragma once
 
 #include <fmt/format.h>
@@ -82,7 +83,7 @@ class ReplicaFetchersTest : public testing::Test {
     for (auto& [index, partition] : partitions_) Run(Forget(partition));
   }
 
-  // Each partition lies in another.
+  // Each partition is in a directory of its own.
   static DirectoryId DirectoryOf(int32_t partition) { return {9, static_cast<uint64_t>(partition)}; }
   static env::Task<Status> WriteCheckpoints(int* count, Status result) {
     ++*count;
@@ -98,7 +99,7 @@ class ReplicaFetchersTest : public testing::Test {
     return env::RunInWorld(world_, *follower_node_.env().executors.front(), std::move(task)).value();
   }
 
-  // The leader leads it in `epoch`, the follower has an empty log of it.
+  // Makes the fake leader lead the partition in `epoch`, and returns the leader's log.
   storage::Log& Lead(int32_t partition, int32_t epoch = 0) {
     auto& log = leader_logs_[partition];
     if (log == nullptr) log = OpenLog(leader_node_, partition);
@@ -132,7 +133,7 @@ class ReplicaFetchersTest : public testing::Test {
     leadership.adding_replicas = adding_;
     EXPECT_TRUE(Get(Replica(partition)->SetLeadership(std::move(leadership))).ok());
   }
-  // As ReplicaSet does.
+  // Sets the leadership and informs the fetchers, as ReplicaSet does.
   void Follow(std::vector<int32_t> partitions, int32_t epoch = 0, NodeId leader = kLeader,
               bool copies = false) {
     std::vector<ReplicaFetchers::Change> changes;
@@ -142,7 +143,7 @@ class ReplicaFetchersTest : public testing::Test {
     }
     Run(Fetchers().Follow(std::move(changes)));
   }
-  // Every replica, from the first fetcher on.
+  // Throttles all replicas. It must be called before the fetchers are first used.
   void Throttle(int64_t bytes_per_second) {
     using Type = metadata::ConfigResourceType;
     const std::vector<std::pair<Type, std::string>> resources{{Type::kBroker, "1"}, {Type::kTopic, "t"}};
@@ -183,16 +184,16 @@ class ReplicaFetchersTest : public testing::Test {
   std::map<NodeId, std::optional<env::Endpoint>> endpoints_{{kLeader, env::Endpoint{"leader", kPort}},
                                                             {NodeId(3), env::Endpoint{"other", kPort}}};
   std::map<int32_t, std::unique_ptr<storage::Log>> leader_logs_;
-  std::map<int32_t, storage::Log*> logs_;  // the partitions' own
+  std::map<int32_t, storage::Log*> logs_;  // The follower's logs, which the partitions own.
   std::map<int32_t, std::shared_ptr<Partition>> partitions_;
   FetcherOptions options_;
   metrics::Registry registry_;
   FetcherCounters counters_;
   ReplicationQuota throttle_{ReplicationQuota::Side::kFollower, kSelf};
   ReplicationQuota* quota_ = nullptr;
-  std::vector<NodeId> adding_;  // to the partitions that are followed from here on
+  std::vector<NodeId> adding_;  // The adding replicas for later calls of SetLeader().
   int checkpoints_ = 0;
-  Status checkpoint_;  // what comes of it, for partition 0
+  Status checkpoint_;  // The result of writing the checkpoints of partition 0.
   std::unique_ptr<ReplicaFetchers> fetchers_;
 };
 

@@ -1,5 +1,5 @@
-// The replicas of a broker over a real directory, and metadata that the test makes up: restarts, crashes,
-// deletions.
+// Defines a fixture with a ReplicaSet in a real directory. The test constructs the metadata, and can restart
+// or crash the broker.
 #pragma once
 
 #include <fmt/format.h>
@@ -42,7 +42,7 @@ class ReplicaSetTest : public ::testing::Test {
 
   std::string Path() const { return directory_.path() + "/d"; }
   std::string SecondPath() const { return directory_.path() + "/e"; }
-  // From the next start on.
+  // Adds a second log directory, which is used from the next Start() on.
   void AddDirectory() {
     const storage::MetaProperties properties{"cluster", kSelf, kSecondDirectory};
     EXPECT_TRUE(storage::FormatLogDirectory(directory_.file_system(), SecondPath(), properties, 0).ok());
@@ -91,7 +91,7 @@ class ReplicaSetTest : public ::testing::Test {
     return env::RunAndWait(*posix_.env().executors.front(), std::move(task));
   }
 
-  // Changes of the next update.
+  // Returns a partition's registration for the test to modify. The next Publish() contains the change.
   metadata::PartitionRegistration& Change(int32_t index, const TopicId& id = kTopic,
                                           const std::string& name = "t") {
     if (!image_->topics.by_id.Contains(id)) {
@@ -132,7 +132,7 @@ class ReplicaSetTest : public ::testing::Test {
     published_ = update.after;
   }
 
-  // "2: 10, 3: 1": how many partitions are followed of whom.
+  // Returns the number of followed partitions for each leader, such as "2: 10, 3: 1".
   std::string FollowedNow() {
     std::map<NodeId, size_t> counts;
     for (const FetcherView& view : Run(fetchers_->Health()).fetchers) counts[view.leader] += view.partitions;
@@ -142,7 +142,7 @@ class ReplicaSetTest : public ::testing::Test {
     }
     return text;
   }
-  // The fetchers take over what they are told a moment later.
+  // Waits until FollowedNow() returns `expected`, because the fetchers apply changes asynchronously.
   bool Follows(const std::string& expected) {
     const env::MonotonicTime began = posix_.env().clock.Now();
     while (FollowedNow() != expected) {
@@ -164,7 +164,7 @@ class ReplicaSetTest : public ::testing::Test {
     auto appended = Run(Find(index, id)->Append({batch.data(), batch.size()}, {}));
     EXPECT_TRUE(appended.ok()) << appended.status();
   }
-  // Many values of one key, in several segments.
+  // Appends enough values of one key to fill several segments.
   void AppendOneKey(int32_t index) {
     for (int i = 0; i < 20; ++i) {
       storage::testing::TestBatch one;
@@ -182,12 +182,12 @@ class ReplicaSetTest : public ::testing::Test {
     Start();
     closes_logs_ = true;
   }
-  // A new log has its files after the second call.
+  // A new log gets its files only from the second call.
   void CreateFiles() {
     Run(replicas_->CreateFiles());
     Run(replicas_->CreateFiles());
   }
-  // Entries of the log directory that belong to partitions, without the unique part of removed ones.
+  // Returns the names of the partition directories, without the unique part of the renamed ones.
   std::vector<std::string> Directories() { return DirectoriesIn(Path()); }
   std::vector<std::string> DirectoriesIn(const std::string& path) {
     std::vector<std::string> names;
@@ -203,7 +203,8 @@ class ReplicaSetTest : public ::testing::Test {
     return names;
   }
 
-  // Of a log that is closed: its first batch and what would spare it to be read.
+  // Corrupts the first batch of a closed log. It also corrupts the leader epoch checkpoint, so that the
+  // loader has to read that batch.
   void Corrupt(int32_t index) {
     const std::string path = fmt::format("{}/t-{}/", Path(), index);
     for (const char* name : {"00000000000000000000.log", "leader-epoch-checkpoint"}) {
@@ -214,7 +215,7 @@ class ReplicaSetTest : public ::testing::Test {
     }
   }
 
-  // After a crash, with a first partition whose log can't be loaded.
+  // Restarts the broker after a crash, with a log of partition 0 that cannot be loaded.
   void StartWithoutLog() {
     closes_logs_ = false;
     Stop();
@@ -234,12 +235,16 @@ class ReplicaSetTest : public ::testing::Test {
     changes_.brokers.insert(id);
   }
 
-  int config_looks_ = 0;                             // at what the metadata says of topics
-  storage::LogConfig config_;                        // of the next start, for all topics
-  Uuid incarnation_;                                 // of the next start; zero: it registers with nobody
-  const ReplicationContext* replication_ = nullptr;  // of the next start
+  // The number of times that a topic's configuration was computed.
+  int config_looks_ = 0;
+  // The next Start() uses these three members. With a zero incarnation id, it does not wait for a
+  // registration.
+  storage::LogConfig config_;
+  Uuid incarnation_;
+  const ReplicationContext* replication_ = nullptr;
   bool second_directory_ = false;
-  bool closes_logs_ = true;  // false: as a crash; for tests with very many logs
+  // False simulates a crash in Stop(). It also speeds up tests with very many logs.
+  bool closes_logs_ = true;
   env::PosixEnv posix_;
   storage::testing::TestDirectory directory_;
   std::unique_ptr<storage::LogRegistry> logs_;

@@ -1,5 +1,4 @@
-// Replicas that lead in turn, cut off from each other as chance will have it, come to the same log in the
-// end.
+// Tests that the logs of all replicas converge after random leader changes and network partitions.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -23,7 +22,7 @@ constexpr uint16_t kPort = 9092;
 constexpr int kReplicas = 3;
 const TopicIdPartition kKey{kTopic, PartitionIndex(0)};
 
-// A broker with one replica: leads as FakeLeader, follows as ReplicaFetchers.
+// A broker with one replica. It uses FakeLeader when it leads, and ReplicaFetchers when it follows.
 struct Broker {
   Broker(env::SimWorld& world, int number)
       : id(number), name(fmt::format("broker-{}", number)), node(world.AddNode(name)), leader(node, kPort) {
@@ -60,7 +59,7 @@ struct Broker {
   const std::string name;
   env::SimNode& node;
   FakeLeader leader;
-  storage::Log* log = nullptr;  // the partition's
+  storage::Log* log = nullptr;  // The partition owns the log.
   std::shared_ptr<Partition> partition;
   std::unique_ptr<ReplicaFetchers> fetchers;
 };
@@ -85,7 +84,7 @@ std::string BytesOf(storage::Log& log) {
   return all;
 }
 
-// One may have deleted more of its beginning.
+// Compares only the common suffix, because one log may have deleted more of its oldest records.
 bool SameLogs(storage::Log& a, storage::Log& b) {
   if (a.log_end_offset() != b.log_end_offset()) return false;
   const std::string all_a = BytesOf(a), all_b = BytesOf(b);
@@ -146,7 +145,7 @@ class History {
     changes.push_back({broker->partition, leader == broker->id ? kNoNode : leader});
     co_await broker->fetchers->Follow(std::move(changes));
   }
-  // Not everybody hears of it.
+  // Elects `leader`. If `all` is false, some brokers do not learn about the election.
   void Elect(int leader, bool all = true) {
     leader_ = static_cast<size_t>(leader);
     ++epoch_;
@@ -216,9 +215,9 @@ TEST(TruncationPropertyTest, LogsConverge) {
   }
 }
 
-// A leader that had deleted the first record of its first batch told others to end within theirs, and led no
-// more when they fetched on.
-TEST(TruncationPropertyTest, LogsConvergeAfterACutIntoABatch) {
+// With this seed, a leader whose log started in the middle of a batch made its followers truncate into one of
+// their batches. It had lost the leadership before they fetched again.
+TEST(TruncationPropertyTest, LogsConvergeAfterTruncationIntoBatch) {
   History history(11906858565933540314u);
   history.Play();
 }

@@ -1,7 +1,6 @@
-// What was appended and isn't readable yet: where each append ends, and its bytes. One for every partition,
-// most of which are idle: an empty one has no memory of its own.
-//
-// Owned by a partition's lane.
+// Tracks the end offsets and sizes of the appends that are still above the high watermark. When the high
+// watermark advances, the partition uses it to report the number of newly readable bytes to waiting fetches.
+// Every partition has one, and most partitions are idle, so an unused instance allocates no memory.
 #pragma once
 
 #include <cstddef>
@@ -13,12 +12,13 @@
 
 namespace dohle::replica {
 
+// This class is not thread-safe. It belongs to the lane of its partition.
 class UnreadableAppends {
  public:
-  // Appends while nobody may read them: beyond so many they are no longer kept apart.
+  // The maximum number of appends that are tracked separately. Further appends are merged into the last one.
   static constexpr size_t kMost = 4096;
 
-  // `end` ascends.
+  // Records an append of `bytes` that ends at `end`. The offsets must increase from call to call.
   void Add(Offset end, int64_t bytes) {
     if (appends_.size() - first_ < kMost) {
       appends_.emplace_back(end, bytes);
@@ -27,7 +27,7 @@ class UnreadableAppends {
       appends_.back().second += bytes;
     }
   }
-  // The bytes of those that end at or below `offset`, which are readable now.
+  // Removes the appends that end at or below `offset`, and returns their total size in bytes.
   int64_t TakeUpTo(Offset offset) {
     int64_t bytes = 0;
     for (; first_ < appends_.size() && appends_[first_].first <= offset; ++first_)
@@ -41,7 +41,7 @@ class UnreadableAppends {
     }
     return bytes;
   }
-  // Those that end behind `end` are gone.
+  // Removes the appends that end above `end`, after the log was truncated.
   void Truncate(Offset end) {
     while (appends_.size() > first_ && appends_.back().first > end) appends_.pop_back();
   }

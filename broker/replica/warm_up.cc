@@ -7,7 +7,8 @@ namespace dohle::replica {
 namespace {
 
 constexpr size_t kChunkBytes = 256 * 1024;
-// The kernel gives up what wasn't used for long, by pieces.
+// The distance between two probes. The kernel evicts parts of a file independently, so one probe is not
+// enough.
 constexpr uint64_t kLookedAtBytes = 64 * 1024;
 
 bool ByteIsCached(const env::FileSlice& slice, uint64_t at) {

@@ -1,5 +1,5 @@
-// Brings a slice of a file into the page cache before it is sent, so that sendfile doesn't stall an event
-// loop on a cold disk (architecture, decision 5).
+// Loads a range of a file into the page cache before it is sent, so that sendfile does not block an event
+// loop on a disk read (architecture, decision 5).
 #pragma once
 
 #include "lib/env/blocking_pool.h"
@@ -8,11 +8,11 @@
 
 namespace dohle::replica {
 
-// Whether the slice seems to be in the page cache: a byte of each 64 KiB is looked at, without waiting. A
-// wrong yes costs a short wait in sendfile, nothing else.
+// Returns true if `slice` appears to be in the page cache. It probes one byte in every 64 KiB and does not
+// block. A false positive only causes a short wait in sendfile.
 bool SeemsCached(const env::FileSlice& slice);
 
-// Reads the slice on an I/O thread. What can't be read is left to the sender to find out.
+// Reads `slice` on an I/O thread. Read errors are ignored, because the sender will encounter them too.
 env::Task<void> WarmUp(env::BlockingPool& pool, env::FileSlice slice);
 
 }  // namespace dohle::replica
