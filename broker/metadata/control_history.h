@@ -1,7 +1,8 @@
-// ControlHistory: what the quorum's control records say at each point of the log. They count as soon as they
-// are appended, committed or not (KIP-853), and are taken back when the log is cut.
+// ControlHistory tracks the voter set and the kraft.version that apply at each offset of the metadata log. A
+// control record takes effect as soon as it is appended, even if it is not committed (KIP-853). It must
+// therefore be undone when the log is truncated.
 //
-// Of the metadata log's lane.
+// This class is not thread-safe. It must be used inside the lane of the metadata log.
 #pragma once
 
 #include <vector>
@@ -12,19 +13,21 @@ namespace dohle::metadata {
 
 class ControlHistory {
  public:
-  // Begins anew: `state` holds for everything below the first record that follows.
+  // Clears the history. `state` applies to all offsets before the first record that is added afterwards.
   void Reset(ControlState state);
-  // From the record at `offset` on. In ascending order.
+  // Records that `state` applies from the control record at `offset` onwards. Offsets must be added in
+  // ascending order.
   void Add(Offset offset, ControlState state);
-  // Forgets the records from `offset` on. Whether the latest state changed.
+  // Removes the states of all records at or after `offset`. Returns whether any state was removed.
   bool TruncateTo(Offset offset);
-  // Forgets what lies below but the state that holds there.
+  // Discards the states that were superseded before `offset`. The state that applies at `offset` is kept.
   void ForgetBelow(Offset offset);
 
   const ControlState& Latest() const { return states_.back().state; }
-  // Where its record stands; kNoOffset if it comes from a snapshot or the configuration.
+  // Returns the offset of the record that set the latest state, or kNoOffset if that state comes from a
+  // snapshot or from the configuration.
   Offset latest_offset() const { return states_.back().offset; }
-  // What the records below `end` say.
+  // Returns the state that results from all records before the offset `end`.
   const ControlState& At(Offset end) const;
 
  private:

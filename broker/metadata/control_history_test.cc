@@ -12,7 +12,7 @@ ControlState Voters(int count) {
   return state;
 }
 
-TEST(ControlHistory, SaysWhatHeldAtEachPlaceOfTheLog) {
+TEST(ControlHistory, ReturnsStateAtEachOffset) {
   ControlHistory history;
   history.Reset(Voters(1));
   history.Add(Offset(10), Voters(2));

@@ -1,5 +1,6 @@
-// The quorum's own records in the metadata log and in snapshots: who leads, who votes, which kraft.version
-// (KIP-595, KIP-630, KIP-853). Batches of them have the control bit.
+// Encodes and decodes the control records of the metadata log and its snapshots (KIP-595, KIP-630, KIP-853).
+// These records describe the quorum itself: its leader, its voters and its kraft.version. They are stored in
+// batches that have the control bit set. The functions keep no state and may be called from any thread.
 #pragma once
 
 #include <optional>
@@ -13,6 +14,8 @@
 
 namespace dohle::metadata {
 
+// Each of these functions appends one control record with the timestamp `now_ms` to `batch`, which must be a
+// control batch.
 void AppendLeaderChangeRecord(const raft::AppendLeaderChange& change, NodeId leader, int64_t now_ms,
                               kafka::RecordBatchBuilder* batch);
 void AppendKraftVersionRecord(int16_t level, int64_t now_ms, kafka::RecordBatchBuilder* batch);
@@ -21,7 +24,7 @@ void AppendSnapshotHeader(int64_t last_contained_log_timestamp_ms, int64_t now_m
                           kafka::RecordBatchBuilder* batch);
 void AppendSnapshotFooter(int64_t now_ms, kafka::RecordBatchBuilder* batch);
 
-// What a control record says, as far as this node remembers it.
+// The state that this node derives from the control records.
 struct ControlState {
   int16_t kraft_version = 0;
   raft::VoterSet voters;
@@ -29,11 +32,15 @@ struct ControlState {
   friend bool operator==(const ControlState&, const ControlState&) = default;
 };
 enum class SnapshotMark { kNone, kHeader, kFooter };
-// Applies one control record. Unknown types are skipped, as Kafka does; malformed ones are kDataLoss.
+// Applies one control record to `state`, and returns whether the record is a snapshot header, a snapshot
+// footer or neither. For a header, it also sets `*last_contained_log_timestamp_ms` unless that pointer is
+// null. Records of unknown types are skipped, as in Apache Kafka. Returns kDataLoss if the record is
+// malformed.
 StatusOr<SnapshotMark> ApplyControlRecord(std::string_view key, std::string_view value, ControlState* state,
                                           int64_t* last_contained_log_timestamp_ms = nullptr);
 
-// Applies a batch of them, whose sizes have been checked. Whether it said anything of versions or voters.
+// Applies all records of a control batch to `state`, and returns whether `state` changed. The caller must
+// have validated the size fields of `batch`.
 StatusOr<bool> ApplyControlBatch(const kafka::RecordBatchView& batch, ControlState* state);
 
 }  // namespace dohle::metadata

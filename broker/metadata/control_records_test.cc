@@ -9,7 +9,7 @@
 namespace dohle::metadata {
 namespace {
 
-TEST(ControlRecords, LeaderChangeNamesWhoLeadsNotWhoVotedFirst) {
+TEST(ControlRecords, LeaderChangeNamesLeaderInsteadOfFirstVoter) {
   raft::AppendLeaderChange change;
   change.epoch = LeaderEpoch(4);
   change.voters = {NodeId(1), NodeId(2), NodeId(3)};

@@ -59,13 +59,13 @@ Status Apply(const kafka::PartitionChangeRecord& record, PartitionRegistration* 
   return OkStatus();
 }
 
-// One overload for each record type.
+// Applies a record to the delta. There is one overload for each record type.
 class RecordReplay {
  public:
   RecordReplay(MetadataDelta* delta, std::string_view framed, int16_t version)
       : image_(delta->image_), changes_(delta->changes_), framed_(framed), version_(version) {}
 
-  // ---- topics
+  // ---- Topics
 
   Status operator()(const kafka::TopicRecord& record) {
     if (image_.topics.by_id.Contains(record.topic_id)) {
@@ -101,7 +101,7 @@ class RecordReplay {
     image_.topics.by_id.Erase(record.topic_id);
     changes_.partitions.erase(record.topic_id);
     if (changes_.created_topics.erase(record.topic_id) == 0) changes_.deleted_topics[record.topic_id] = name;
-    // The configs of a topic go with it, without records of their own.
+    // Deleting a topic also deletes its configuration. The log has no separate records for that.
     if (image_.configs.by_resource.Erase(ConfigsImage::Key(ConfigResourceType::kTopic, name))) {
       changes_.configs.insert({ConfigResourceType::kTopic, name});
     }
@@ -159,7 +159,7 @@ class RecordReplay {
     return OkStatus();
   }
 
-  // ---- configs, features, producer ids
+  // ---- Configurations, features and producer IDs
 
   Status operator()(const kafka::ConfigRecord& record) {
     ConfigResource resource{static_cast<ConfigResourceType>(record.resource_type),
@@ -200,7 +200,7 @@ class RecordReplay {
     return OkStatus();
   }
 
-  // ---- brokers and controllers
+  // ---- Brokers and controllers
 
   Status operator()(const kafka::RegisterBrokerRecord& record) {
     BrokerRegistration broker;
@@ -268,7 +268,7 @@ class RecordReplay {
     return OkStatus();
   }
 
-  // ---- kept as they are
+  // ---- Records that are stored without interpretation
 
   Status operator()(const kafka::ClientQuotaRecord& record) {
     return record.remove ? Forget(QuotaIdentity(record))
@@ -297,7 +297,7 @@ class RecordReplay {
     return Keep(ZkMigrationIdentity(), kafka::ZkMigrationStateRecord::kMetadataRecordType);
   }
 
-  // ---- without content here: the replay of the log cares for transactions
+  // ---- Records that do not change the image (LogReplay handles transactions)
 
   Status operator()(const kafka::NoOpRecord&) { return OkStatus(); }
   Status operator()(const kafka::BeginTransactionRecord&) { return OkStatus(); }
@@ -305,11 +305,11 @@ class RecordReplay {
   Status operator()(const kafka::AbortTransactionRecord&) { return OkStatus(); }
 
  private:
-  // Of millions in a snapshot nobody looks at the list.
+  // A snapshot can contain millions of partitions, and publishers ignore the list in that case.
   void NotePartition(const TopicId& topic, int32_t partition) {
     if (!changes_.everything) changes_.partitions[topic].insert(PartitionIndex(partition));
   }
-  // By Kafka's signs (TopicDelta).
+  // Classifies the election with the same criteria as Kafka's TopicDelta.
   void NoteElection(const kafka::PartitionChangeRecord& record, const PartitionRegistration& before) {
     if (record.leader_recovery_state == static_cast<int8_t>(LeaderRecoveryState::kRecovering))
       ++changes_.unclean_elections;
@@ -346,8 +346,8 @@ class RecordReplay {
     changes_.others = true;
     return OkStatus();
   }
-  // Removing what isn't there is what a replay over a snapshot may do; Kafka tolerates it for quotas, and
-  // nothing is lost by tolerating the rest.
+  // A replay on top of a snapshot may remove an entry that does not exist. Kafka tolerates that for quotas,
+  // and it is harmless for the other types too.
   Status Forget(const std::string& identity) {
     image_.others.Erase(identity);
     changes_.others = true;
@@ -363,7 +363,8 @@ class RecordReplay {
 Status MetadataDelta::Replay(std::string_view framed) {
   auto record = kafka::DecodeMetadataRecord(framed);
   if (!record.ok()) return record.status();
-  // The frame is one byte of frame version, the type, then the version: all below 128 in what we know.
+  // The frame consists of the frame version, the record type and the record version. All known values are
+  // below 128, so each varint takes one byte.
   const auto version = static_cast<int16_t>(static_cast<uint8_t>(framed[2]));
   return std::visit(RecordReplay(this, framed, version), *record);
 }

@@ -1,9 +1,9 @@
-// MetadataDelta: replays metadata records onto an image and remembers what they touched. The result is the
-// next image; the delta itself is cheap to copy, which is how metadata transactions (KIP-866) are rolled
-// back.
+// MetadataDelta applies metadata records to a base image in order to build the next image, and tracks which
+// objects the records changed. A delta is cheap to copy, so a metadata transaction (KIP-866) is rolled back
+// by restoring an earlier copy.
 //
-// One thread. Records are bytes from outside: what contradicts the image is refused with kDataLoss, as Kafka
-// does, and the delta is then unusable.
+// Records are untrusted input. A record that contradicts the image is rejected with kDataLoss, and the delta
+// must not be used after an error. This class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -21,56 +21,62 @@ struct PartitionChangeRecord;
 
 namespace dohle::metadata {
 
-struct VersionedRecord;  // record.h
+struct VersionedRecord;  // Defined in record.h.
 
-// What differs between two images, by identity; look the values up in either.
+// Identifies the objects that differ between two images. The old and new values are in the images themselves.
 struct ImageChanges {
-  bool everything = false;  // a snapshot was loaded: compare, the sets below are not complete
+  // True if a snapshot was loaded. The fields below are then incomplete, and the reader must compare the two
+  // images.
+  bool everything = false;
   std::set<TopicId> created_topics;
-  std::map<TopicId, std::string> deleted_topics;  // with their names
-  // Of topics that are in the new image, created ones included.
+  std::map<TopicId, std::string> deleted_topics;  // Maps the ID of each deleted topic to its name.
+  // The new or changed partitions of the topics that exist in the new image, including newly created topics.
   std::map<TopicId, std::set<PartitionIndex>> partitions;
   std::set<ConfigResource> configs;
   std::set<NodeId> brokers;
   std::set<NodeId> controllers;
   std::set<std::string, std::less<>> features;
   bool producer_ids = false;
-  bool others = false;  // quotas, ACLs, SCRAM, delegation tokens
-  // Leaders that were elected though they may lack committed records, and out of the eligible leader replicas
-  // (KIP-966).
+  bool others = false;  // True if quotas, ACLs, SCRAM credentials or delegation tokens changed.
+  // The number of elections whose winner may lack committed records.
   uint64_t unclean_elections = 0;
+  // The number of leaders that were elected from the eligible leader replicas (KIP-966).
   uint64_t elections_from_elr = 0;
 
   bool empty() const;
 };
 
-// One step of the committed metadata, as publishers get it.
+// One committed change of the metadata, as it is passed to publishers.
 struct MetadataUpdate {
   ImagePtr before;
   ImagePtr after;
   ImageChanges changes;
 };
 
-// What the record makes of `partition`.
+// Applies `record` to `partition`. Increments the partition epoch, and also the leader epoch if the record
+// sets a leader. Returns kDataLoss if the record has an unknown leader recovery state.
 Status Apply(const kafka::PartitionChangeRecord& record, PartitionRegistration* partition);
 
 class MetadataDelta {
  public:
   explicit MetadataDelta(ImagePtr base) : base_(std::move(base)), image_(*base_) {}
 
-  // Applies one framed record value as it stands in the log.
+  // Applies one record. `framed` is the record's value as it is stored in the log, including the header with
+  // its type and version (KIP-631). Returns kUnimplemented if the record type is unknown.
   Status Replay(std::string_view framed);
   Status Replay(const VersionedRecord& record);
-  // A snapshot of the control records' part of the features.
+  // Sets the kraft.version of the image. This level comes from control records, which Replay() does not
+  // handle.
   void SetKraftVersion(int16_t level);
-  // What is touched from here on needn't be listed.
+  // Sets ImageChanges::everything, so that later changes need not be listed individually.
   void MarkEverything() { changes_.everything = true; }
 
   const MetadataImage& image() const { return image_; }
   const ImageChanges& changes() const { return changes_; }
   const ImagePtr& base() const { return base_; }
 
-  // The update up to `provenance`; the delta goes on from there.
+  // Returns the update from the base image to the current image, which is stamped with `provenance`. The
+  // current image becomes the new base, and the list of changes is cleared.
   MetadataUpdate Take(const Provenance& provenance);
 
  private:

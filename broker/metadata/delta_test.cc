@@ -56,7 +56,7 @@ void MustReplay(MetadataDelta* delta, std::initializer_list<VersionedRecord> rec
   }
 }
 
-TEST(MetadataDelta, TopicsComeChangeAndGo) {
+TEST(MetadataDelta, CreatesChangesAndDeletesTopics) {
   MetadataDelta delta(Empty());
   MustReplay(&delta, {Topic("t", kId), Partition(kId, 0), Config("t", "retention.ms", "5")});
   const MetadataUpdate created = delta.Take({Offset(2), LeaderEpoch(1), 0});
@@ -77,7 +77,7 @@ TEST(MetadataDelta, TopicsComeChangeAndGo) {
   EXPECT_EQ(partition->partition_epoch, PartitionEpoch(1));
   EXPECT_EQ(partition->DirectoryOf(NodeId(1)), DirectoryId(5, 5));
   EXPECT_EQ(changed.changes.partitions.at(kId), std::set<PartitionIndex>{PartitionIndex(0)});
-  // The image before is as it was.
+  // The previous image is unchanged.
   EXPECT_EQ(changed.before->topics.Partition("t", PartitionIndex(0))->leader, NodeId(1));
 
   MustReplay(&delta, {Remove(kId)});
@@ -88,7 +88,7 @@ TEST(MetadataDelta, TopicsComeChangeAndGo) {
   EXPECT_EQ(removed.before->configs.Topic("t").at("retention.ms"), "5");
 }
 
-TEST(MetadataDelta, TellsOfElectionsThatWerentFromTheIsr) {
+TEST(MetadataDelta, CountsUncleanAndElrElections) {
   MetadataDelta delta(Empty());
   MustReplay(&delta, {Topic("t", kId), Partition(kId, 0)});
   const auto elect = [&](int32_t leader, int8_t recovery, std::vector<int32_t> elr) {
@@ -113,20 +113,20 @@ TEST(MetadataDelta, TellsOfElectionsThatWerentFromTheIsr) {
   EXPECT_EQ(update.changes.unclean_elections, 1u);
   EXPECT_EQ(update.changes.elections_from_elr, 1u);
   EXPECT_EQ(delta.changes().unclean_elections, 0u);
-  // What a snapshot brings has been elected before.
+  // Elections in a snapshot happened earlier and are not counted.
   delta.MarkEverything();
   elect(2, 1, {});
   EXPECT_EQ(delta.changes().unclean_elections, 0u);
 }
 
-TEST(MetadataDelta, ATopicThatComesAndGoesWithinLeavesNoTrace) {
+TEST(MetadataDelta, TopicCreatedAndDeletedInOneDeltaIsNotReported) {
   MetadataDelta delta(Empty());
   MustReplay(&delta, {Topic("a.b", kId), Partition(kId, 0), Remove(kId)});
   EXPECT_TRUE(delta.changes().empty());
   EXPECT_TRUE(delta.image().topics.by_unified_name.empty());
 }
 
-TEST(MetadataDelta, RefusesWhatContradicts) {
+TEST(MetadataDelta, RejectsRecordsThatContradictImage) {
   MetadataDelta delta(Empty());
   EXPECT_EQ(delta.Replay(Partition(kId, 0)).code(), StatusCode::kDataLoss);
   EXPECT_EQ(delta.Replay(Remove(kId)).code(), StatusCode::kDataLoss);
@@ -138,7 +138,7 @@ TEST(MetadataDelta, RefusesWhatContradicts) {
   EXPECT_FALSE(delta.Replay(std::string_view("")).ok());
 }
 
-TEST(MetadataDelta, AnImageWritesItself) {
+TEST(MetadataDelta, ImageRoundTripsThroughRecords) {
   MetadataDelta delta(Empty());
   kafka::FeatureLevelRecord feature;
   feature.name = "metadata.version";
@@ -179,7 +179,7 @@ std::string Framed(const VersionedRecord& record) {
   return kafka::EncodeMetadataRecord(record.record, record.version);
 }
 
-TEST(LogReplay, TransactionsShowAtOnceOrNever) {
+TEST(LogReplay, TransactionsAreAtomic) {
   LogReplay replay(Empty());
   const std::string begin = Framed({kafka::BeginTransactionRecord(), 0});
   const std::string end = Framed({kafka::EndTransactionRecord(), 0});
@@ -199,8 +199,8 @@ TEST(LogReplay, TransactionsShowAtOnceOrNever) {
   EXPECT_EQ(update.changes.created_topics.size(), 1u);
 }
 
-// With ten thousand topics a change costs microseconds: each commit shares what it doesn't change.
-TEST(MetadataDelta, AChangeDoesNotCopyTheCluster) {
+// With 10,000 topics, a change takes microseconds, because the new image shares all unchanged data.
+TEST(MetadataDelta, ChangeDoesNotCopyWholeImage) {
   MetadataDelta delta(Empty());
   for (uint64_t i = 0; i < 10'000; ++i) {
     MustReplay(&delta, {Topic("topic-" + std::to_string(i), TopicId(9, i)), Partition(TopicId(9, i), 0)});
@@ -217,7 +217,8 @@ TEST(MetadataDelta, AChangeDoesNotCopyTheCluster) {
   printf("%.1f us for a topic\n", each_us);
   EXPECT_EQ(held.front()->topics.by_id.size(), 10'000u);
   EXPECT_EQ(held.back()->topics.by_id.size(), 11'000u);
-  // Ten times the target: a slow machine isn't a defect, a copy of everything (milliseconds) is.
+  // The limit is ten times the target. It tolerates a slow machine, but not a full copy, which takes
+  // milliseconds.
   EXPECT_LT(each_us, kSanitized ? 1'500 : 500);
 }
 

@@ -1,4 +1,4 @@
-// Where another node is reached, as the metadata says. Pure; any thread.
+// Looks up the address of a broker in the metadata. The function is pure and may be called from any thread.
 #pragma once
 
 #include <optional>
@@ -9,9 +9,9 @@
 
 namespace dohle::metadata {
 
-// Where `broker` is reached on `listener` (of inter.broker.listener.name for other brokers). Nothing if it
-// isn't registered, or not on that listener. A fenced broker has an endpoint as well: whether it is there is
-// for the caller to find out.
+// Returns the address that `broker` advertises for `listener`. For traffic between brokers, pass the value of
+// inter.broker.listener.name. Returns nullopt if the broker is not registered or has no such listener. The
+// address of a fenced broker is returned too, so the result does not imply that the broker is reachable.
 std::optional<env::Endpoint> EndpointOf(const MetadataImage& image, NodeId broker, std::string_view listener);
 
 }  // namespace dohle::metadata

@@ -1,5 +1,5 @@
-// For tests: a metadata log that decides nothing and says what it is told to. Those who need more of it
-// derive.
+// FakeMetadataLog is a MetadataLog for tests. It ignores writes and reports the image and the description
+// that the test has set. Tests that need more behavior derive from it.
 #pragma once
 
 #include <memory>

@@ -71,7 +71,7 @@ StatusOr<std::map<std::string, int16_t>> ChooseLevels(const FormatOptions& optio
     if (level < supported->second.min || level > supported->second.max) {
       return invalid(fmt::format("No feature:{} with feature level {}", name, level));
     }
-    if (name == kKraftVersion) continue;  // decided by how the voters are given
+    if (name == kKraftVersion) continue;  // The way in which the voters are specified determines this level.
     levels[name] = level;
   }
   return levels;
@@ -86,7 +86,7 @@ raft::VoterSet InitialVoters(const FormatOptions& options, const DirectoryId& di
   return voters;
 }
 
-// The snapshot that a quorum with kraft.version 1 begins with; none without voters.
+// Writes the initial snapshot of a quorum with kraft.version 1. Does nothing if there are no voters.
 Status WriteVoters(env::FileSystem& file_system, const std::string& dir, const raft::VoterSet& voters,
                    int64_t now_ms) {
   if (voters.voters.empty()) return OkStatus();
@@ -105,15 +105,13 @@ Status CreateDirectoryDurably(env::FileSystem& file_system, const std::string& p
   return file_system.SyncDirectory(env::ParentPath(path));
 }
 
-// ---- meta.properties
-
 // ---- storage format
 
 std::map<std::string, int16_t> DefaultFeatureLevels(int16_t metadata_version) {
   constexpr int16_t kElrByDefault = 26;  // 4.1-IV0
   std::map<std::string, int16_t> levels{{std::string(kMetadataVersion), metadata_version}};
-  // Of the others only what is served: consumer groups of KIP-848, share and streams groups and transactions
-  // aren't yet.
+  // The other features stay disabled, because KIP-848 consumer groups, share groups, streams groups and
+  // transactions are not implemented yet.
   if (metadata_version >= kElrByDefault) levels[std::string(kElrVersion)] = 1;
   return levels;
 }
@@ -177,7 +175,7 @@ StatusOr<std::vector<std::string>> FormatStorage(env::FileSystem& file_system, e
                                 dir, MetadataVersionName(options.metadata_version)));
     DOHLE_RETURN_IF_ERROR(file_system.WriteWhole(env::JoinPath(dir, kBootstrapCheckpoint), bootstrap));
     DOHLE_RETURN_IF_ERROR(WriteVoters(file_system, dir, voters, clock.WallTimeMs()));
-    // Last: what has it is formatted.
+    // meta.properties is written last, because its presence marks the directory as formatted.
     DOHLE_RETURN_IF_ERROR(file_system.WriteWhole(env::JoinPath(dir, storage::kMetaPropertiesFile),
                                                  storage::EncodeMetaProperties(meta, clock.WallTimeMs())));
   }
@@ -231,7 +229,7 @@ StorageInfo DescribeStorage(env::FileSystem& file_system, const std::vector<std:
   return info;
 }
 
-// ---- the small files
+// ---- bootstrap.checkpoint and .kafka_cleanshutdown
 
 StatusOr<std::vector<std::string>> ReadBootstrapRecords(env::FileSystem& file_system,
                                                         const std::string& log_dir) {

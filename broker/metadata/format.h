@@ -1,4 +1,6 @@
-// Log directories: what `storage format` writes, as Kafka 4.3.1 does.
+// Formats and inspects log directories for the `storage format` and `storage info` commands, with the same
+// files and output as Apache Kafka 4.3.1. This header also declares the supported metadata versions and
+// features. Functions that take a file system block on the disk.
 #pragma once
 
 #include <cstdint>
@@ -14,57 +16,65 @@
 
 namespace dohle::metadata {
 
-// Creates `path` so that it is there after a power cut.
+// Creates the directory `path` and syncs its parent, so that the directory survives a power failure.
 Status CreateDirectoryDurably(env::FileSystem& file_system, const std::string& path);
 
-// metadata.version levels (MetadataVersion of Kafka): 7 = 3.3-IV3 … 30 = 4.3-IV0.
+// The supported levels of metadata.version (Kafka's MetadataVersion). Level 7 is 3.3-IV3, and 30 is 4.3-IV0.
 inline constexpr int16_t kMinMetadataVersion = 7;
 inline constexpr int16_t kLatestMetadataVersion = 30;
-// "4.3-IV0"; "" if unknown.
+// Returns the name of `level`, such as "4.3-IV0", or an empty string if the level is unknown.
 std::string_view MetadataVersionName(int16_t level);
-// By name ("4.3-IV0", or a release, "4.3": the last of it). Nothing if unknown.
+// Returns the level with the given name, or nullopt if there is none. `name` is either a full name such as
+// "4.3-IV0", or a release such as "4.3" or "4.3.1", which stands for the last level of that release.
 std::optional<int16_t> MetadataVersionByName(std::string_view name);
 
-// Whether a downgrade from `from` to `to` would change what records mean.
+// Returns whether a downgrade from level `from` to level `to` would change the meaning of metadata records.
 bool MetadataChangedBetween(int16_t to, int16_t from);
 
-// What this build can run with, for BrokerRegistration, ControllerRegistration, ApiVersions.
+// Returns the feature levels that this build supports. They are reported in BrokerRegistration,
+// ControllerRegistration and ApiVersions.
 const SupportedFeatures& BrokerSupportedFeatures();
 
 struct FormatOptions {
   std::string cluster_id;
   NodeId node_id = kNoNode;
   std::vector<std::string> log_dirs;
-  std::string metadata_log_dir;  // one of them
-  // --standalone: this node is the only voter, reachable there.
+  std::string metadata_log_dir;  // Must be one of `log_dirs`.
+  // Set by --standalone. If this list is not empty, this node becomes the only voter, with these endpoints.
   std::vector<raft::VoterEndpoint> controller_endpoints;
-  // --initial-controllers: these are the voters; one that is formatted takes its directory's id from here.
-  // Without both no voters are written: --no-initial-controllers, or they are configured
-  // (controller.quorum.voters, which is kraft.version 0).
+  // The initial voters, set by --initial-controllers. If this node is one of them, its metadata directory
+  // gets the directory ID that is listed here. If both this field and `controller_endpoints` are empty, no
+  // voters are written. That is the case with --no-initial-controllers, and with static voters
+  // (controller.quorum.voters, kraft.version 0).
   raft::VoterSet initial_controllers;
-  int16_t metadata_version = kLatestMetadataVersion;  // --release-version
-  std::map<std::string, int16_t> features;            // --feature name=level, over the defaults
-  bool ignore_formatted = false;                      // --ignore-formatted
+  int16_t metadata_version = kLatestMetadataVersion;  // Set by --release-version.
+  std::map<std::string, int16_t> features;            // Set by --feature name=level. Overrides the defaults.
+  bool ignore_formatted = false;                      // Set by --ignore-formatted.
 };
-// Returns what Kafka's tool prints, line by line. kAlreadyExists with its message if a directory is
-// formatted; kInvalidArgument for bad ids or levels.
+// Formats the log directories and returns the lines that Kafka's kafka-storage tool would print. Returns
+// kAlreadyExists if a directory is already formatted and `ignore_formatted` is false. Returns
+// kInvalidArgument if an ID, a directory or a feature level is invalid.
 StatusOr<std::vector<std::string>> FormatStorage(env::FileSystem& file_system, env::Random& random,
                                                  const env::Clock& clock, const FormatOptions& options);
 
 struct StorageInfo {
-  std::vector<std::string> lines;     // as `kafka-storage info` prints
-  std::vector<std::string> problems;  // not empty: exit status 1
+  std::vector<std::string> lines;     // The output, as `kafka-storage info` prints it.
+  std::vector<std::string> problems;  // If this list is not empty, the command exits with status 1.
 };
+// Reports which of `log_dirs` are formatted, and whether their cluster IDs and node IDs agree.
 StorageInfo DescribeStorage(env::FileSystem& file_system, const std::vector<std::string>& log_dirs);
 
-// The framed records of bootstrap.checkpoint: the first ones of a new cluster. The default feature levels if
-// there is no such file.
+// Returns the framed records in bootstrap.checkpoint, which become the first records of a new cluster. If the
+// file does not exist, returns records for the default feature levels. Returns kDataLoss if the file is
+// damaged.
 StatusOr<std::vector<std::string>> ReadBootstrapRecords(env::FileSystem& file_system,
                                                         const std::string& log_dir);
-// The finalized levels of a cluster that is formatted at `metadata_version`: of what this build serves.
+// Returns the finalized feature levels of a cluster that is formatted at `metadata_version`. Only features
+// that this build implements are enabled.
 std::map<std::string, int16_t> DefaultFeatureLevels(int16_t metadata_version);
 
-// .kafka_cleanshutdown: the broker epoch of a clean stop, -1 if there was none or it says none.
+// These functions read and write the file .kafka_cleanshutdown, which holds the broker epoch at the last
+// clean shutdown. Reading returns -1 if the file is missing or unreadable, or contains no epoch.
 BrokerEpoch ReadCleanShutdownEpoch(env::FileSystem& file_system, const std::string& log_dir);
 Status WriteCleanShutdown(env::FileSystem& file_system, const std::string& log_dir, BrokerEpoch epoch);
 

@@ -1,9 +1,9 @@
-// MetadataImage: everything that the metadata log says at one offset. Immutable once published and shared by
-// pointer: any thread reads it without a lock for as long as it holds the pointer. Copies are cheap
-// (persistent_map.h); MetadataDelta makes the next one.
+// A MetadataImage is the complete cluster metadata at one offset of the metadata log. A published image is
+// immutable and shared by pointer, so any thread that holds the pointer may read it without a lock. Copies
+// are cheap (see persistent_map.h), and MetadataDelta builds the next image from the previous one.
 //
-// What this broker interprets is decoded into the structs below; of the rest (quotas, ACLs, SCRAM, delegation
-// tokens) the records themselves are kept, so that a snapshot loses nothing.
+// The metadata that this broker interprets is decoded into the structs below. Quotas, ACLs, SCRAM credentials
+// and delegation tokens are kept as raw records, so that a snapshot preserves them.
 #pragma once
 
 #include <cstdint>
@@ -23,21 +23,24 @@
 
 namespace dohle::metadata {
 
-// Node ids of replicas; up to four of them need no allocation. Of their directories three: an allocation
-// costs more than what a partition with fewer replicas leaves empty.
+// Lists of replicas and of their log directories. Up to four replicas and three directories are stored
+// without a heap allocation. An allocation would cost more than the unused space in partitions with fewer
+// replicas.
 using Replicas = absl::InlinedVector<NodeId, 4>;
 using Directories = absl::InlinedVector<DirectoryId, 3>;
 
 enum class LeaderRecoveryState : int8_t { kRecovered = 0, kRecovering = 1 };
 
-// One partition (PartitionRecord, PartitionChangeRecord).
+// The state of one partition, as set by PartitionRecord and PartitionChangeRecord.
 struct PartitionRegistration {
   Replicas replicas;
-  Directories directories;  // of each replica, in the same order (KIP-858); may be empty below 3.7-IV2
+  // The log directory of each replica, in the order of `replicas` (KIP-858). It may be empty if
+  // metadata.version is below 3.7-IV2.
+  Directories directories;
   Replicas isr;
   Replicas removing_replicas;
   Replicas adding_replicas;
-  Replicas elr;  // eligible leader replicas (KIP-966)
+  Replicas elr;  // The eligible leader replicas (KIP-966).
   Replicas last_known_elr;
   NodeId leader = kNoNode;
   LeaderRecoveryState leader_recovery_state = LeaderRecoveryState::kRecovered;
@@ -46,7 +49,8 @@ struct PartitionRegistration {
 
   bool HasReplica(NodeId broker) const;
   bool InIsr(NodeId broker) const;
-  // Where `broker` keeps its replica; kUnassignedDirectory if it has none or none is known.
+  // Returns the log directory of the replica on `broker`. Returns kUnassignedDirectory if the broker has no
+  // replica or its directory is unknown.
   DirectoryId DirectoryOf(NodeId broker) const;
   NodeId preferred_leader() const { return replicas.empty() ? kNoNode : replicas.front(); }
 
@@ -56,7 +60,7 @@ struct PartitionRegistration {
 struct TopicImage {
   std::string name;
   TopicId id;
-  PersistentMap<PartitionIndex, PartitionRegistration> partitions;  // of 0 … size - 1
+  PersistentMap<PartitionIndex, PartitionRegistration> partitions;  // The keys run from 0 to size() - 1.
 
   const PartitionRegistration* Partition(PartitionIndex index) const { return partitions.Find(index); }
   int32_t partition_count() const { return static_cast<int32_t>(partitions.size()); }
@@ -65,7 +69,8 @@ struct TopicImage {
 struct TopicsImage {
   PersistentMap<TopicId, TopicImage> by_id;
   PersistentMap<std::string, TopicId> ids;
-  // Names with '.' or '_' by their unified form (topic_name.h): what a new name must not collide with.
+  // The topic names that contain '.' or '_', indexed by their normalized form (see topic_name.h). The index
+  // detects a new name that would collide with an existing one.
   PersistentMap<std::string, std::set<std::string>> by_unified_name;
 
   const TopicImage* Find(const TopicId& id) const { return by_id.Find(id); }
@@ -80,10 +85,10 @@ struct TopicsImage {
 };
 
 struct ListenerEndpoint {
-  std::string name;  // of the listener: "PLAINTEXT"
+  std::string name;  // The name of the listener, such as "PLAINTEXT".
   std::string host;
   uint16_t port = 0;
-  int16_t security_protocol = 0;  // 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL
+  int16_t security_protocol = 0;  // 0 is PLAINTEXT, 1 is SSL, 2 is SASL_PLAINTEXT and 3 is SASL_SSL.
 
   friend bool operator==(const ListenerEndpoint&, const ListenerEndpoint&) = default;
 };
@@ -106,11 +111,14 @@ struct BrokerRegistration {
   bool fenced = true;
   bool in_controlled_shutdown = false;
   bool is_migrating_zk_broker = false;
-  std::vector<DirectoryId> log_dirs;                          // sorted, as Kafka keeps them
-  std::optional<std::vector<DirectoryId>> cordoned_log_dirs;  // nothing: the broker hasn't said
+  std::vector<DirectoryId> log_dirs;  // The online log directories, sorted as in Apache Kafka.
+  // The cordoned log directories, or nullopt if the broker has not reported them.
+  std::optional<std::vector<DirectoryId>> cordoned_log_dirs;
 
+  // Returns the endpoint of `listener`, or null if the broker has none.
   const ListenerEndpoint* Endpoint(std::string_view listener) const;
-  // Known, not fenced and not going away: may be in an ISR and lead.
+  // Returns whether the broker is neither fenced nor in controlled shutdown. Only such a broker may join an
+  // ISR or become a leader.
   bool active() const { return !fenced && !in_controlled_shutdown; }
 
   friend bool operator==(const BrokerRegistration&, const BrokerRegistration&) = default;
@@ -146,17 +154,17 @@ inline constexpr std::string_view kShareVersion = "share.version";
 inline constexpr std::string_view kStreamsVersion = "streams.version";
 
 struct FeaturesImage {
-  // Finalized levels, 0 left out; metadata.version among them, kraft.version not (it lives in control
-  // records).
+  // The finalized feature levels. Features at level 0 are omitted. The map includes metadata.version, but not
+  // kraft.version, which is stored in control records.
   std::map<std::string, int16_t, std::less<>> finalized;
   int16_t kraft_version = 0;
 
-  int16_t Level(std::string_view feature) const;  // 0 if not finalized
+  int16_t Level(std::string_view feature) const;  // Returns 0 if `feature` is not finalized.
   int16_t metadata_version() const { return Level(kMetadataVersion); }
   bool elr_enabled() const { return Level(kElrVersion) > 0; }
 };
 
-// ConfigResource.Type of the protocol.
+// The values match ConfigResource.Type in the Kafka protocol.
 enum class ConfigResourceType : int8_t {
   kUnknown = 0,
   kTopic = 2,
@@ -168,33 +176,35 @@ enum class ConfigResourceType : int8_t {
 
 struct ConfigResource {
   ConfigResourceType type = ConfigResourceType::kUnknown;
-  std::string name;  // "" of a broker: the default of all brokers
+  std::string name;  // For kBroker, an empty name stands for the cluster-wide defaults.
 
   friend auto operator<=>(const ConfigResource&, const ConfigResource&) = default;
 };
-std::string ToString(const ConfigResource& resource);  // "ConfigResource(type=TOPIC, name='demo')"
+// Returns a text such as "ConfigResource(type=TOPIC, name='demo')".
+std::string ToString(const ConfigResource& resource);
 
 using ConfigMap = std::map<std::string, std::string, std::less<>>;
 
 struct ConfigsImage {
-  // The key is the type's number and the name: Key().
+  // The dynamic configuration of each resource. Key() builds the keys, and Resource() parses them.
   PersistentMap<std::string, ConfigMap> by_resource;
 
   static std::string Key(ConfigResourceType type, std::string_view name);
   static ConfigResource Resource(std::string_view key);
-  // Never null; empty if nothing is set. Lives as long as the image.
+  // Returns the configuration of a resource, which is empty if nothing is set. The reference is valid as long
+  // as the image exists.
   const ConfigMap& Find(ConfigResourceType type, std::string_view name) const;
   const ConfigMap& Topic(std::string_view name) const { return Find(ConfigResourceType::kTopic, name); }
 };
 
-// A record that is kept as it came: the framed value (KIP-631).
+// A metadata record that is stored without interpretation. `value` is the framed record (KIP-631).
 struct RawRecord {
   int16_t type = 0;
   int16_t version = 0;
   std::string value;
 };
 
-// Which point of the log an image stands for.
+// The position in the metadata log that an image corresponds to.
 struct Provenance {
   Offset last_contained_offset{-1};
   LeaderEpoch last_contained_epoch{-1};
@@ -209,10 +219,12 @@ struct MetadataImage {
   ClusterImage cluster;
   TopicsImage topics;
   ConfigsImage configs;
-  ProducerId next_producer_id{0};  // the first id of the next block; meaningful if any was allocated
+  // The first ID of the next block of producer IDs. It is only meaningful if `producer_ids_allocated` is
+  // true.
+  ProducerId next_producer_id{0};
   bool producer_ids_allocated = false;
-  // By identity (type and the record's key fields), see delta.cc. Client quotas, ACLs, SCRAM credentials,
-  // delegation tokens, ZooKeeper migration state.
+  // The raw records for client quotas, ACLs, SCRAM credentials, delegation tokens and the ZooKeeper migration
+  // state. Each key is built from the record's type and its identifying fields (see delta.cc).
   PersistentMap<std::string, RawRecord> others;
 
   bool empty() const { return provenance.last_contained_offset < Offset(0) && features.finalized.empty(); }

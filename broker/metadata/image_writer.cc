@@ -74,7 +74,7 @@ class ImageWriter {
     Write({std::move(record), 0});
   }
   void Features() {
-    // metadata.version comes first: it says how to read the rest.
+    // metadata.version comes first, because it determines how the other records are read.
     if (metadata_version_ > 0) Feature(kMetadataVersion, metadata_version_);
     for (const auto& [name, level] : image_.features.finalized) {
       if (name != kMetadataVersion) Feature(name, level);

@@ -1,4 +1,5 @@
-// The way back: an image as the records that make it, in the order and versions of Kafka's snapshots.
+// Converts a metadata image back into records, in the order and with the record versions that Apache Kafka
+// uses in its snapshots. The functions are pure.
 #pragma once
 
 #include <functional>
@@ -8,12 +9,14 @@
 
 namespace dohle::metadata {
 
-// Which version of a record a cluster of that metadata.version writes (MetadataVersion of Kafka).
+// These functions return the version of a record that a cluster at `metadata_version` writes. They follow
+// Kafka's MetadataVersion.
 int16_t RegisterBrokerRecordVersion(int16_t metadata_version);
 int16_t PartitionRecordVersion(int16_t metadata_version);
 int16_t PartitionChangeRecordVersion(int16_t metadata_version);
 
-// The records own their strings.
+// These functions return the record that registers a partition, a broker or a controller. The record owns its
+// strings.
 VersionedRecord ToRecord(const TopicId& topic, PartitionIndex index, const PartitionRegistration& partition,
                          int16_t metadata_version);
 VersionedRecord ToRecord(const BrokerRegistration& broker, int16_t metadata_version);

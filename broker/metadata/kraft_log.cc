@@ -25,7 +25,7 @@ int64_t Us(absl::Duration duration) { return absl::ToInt64Microseconds(duration)
 
 }  // namespace
 
-// ---- inside the lane
+// ---- Methods that run inside the lane
 
 Status KraftLog::Refusal() const {
   if (!failure_.ok())
@@ -34,10 +34,12 @@ Status KraftLog::Refusal() const {
   return OkStatus();
 }
 
-// Its followers still fetch, so nobody would miss a leader that changes nothing and fences nobody.
+// A leader with a full disk still answers fetches, so its followers would never start an election. It cannot
+// change any metadata or fence any broker, however, so it has to step down on its own.
 env::Task<void> KraftLog::HandOver(const Status& why) {
   member_.TellNoRoom(why);
-  // Who has kept up has had room so far. This node may not even be able to store its vote.
+  // Voters that are caught up evidently have disk space. They must form a majority without this node, which
+  // may be unable to store its vote.
   const int64_t now_ms = member_.NowMs();
   const int64_t lately_ms = std::max<int64_t>(now_ms - options_.timeouts.fetch_timeout_ms, 0);
   size_t others = 0;
@@ -117,7 +119,7 @@ void KraftLog::StartSyncing() {
   env::Spawn(*options_.executor, SyncLoop(member_.tasks().Take()));
 }
 
-// ---- writing
+// ---- Writing
 
 env::Task<StatusOr<Offset>> KraftLog::Write(Decide decide) {
   std::shared_ptr<Done> done;
@@ -135,7 +137,7 @@ env::Task<StatusOr<Offset>> KraftLog::Write(Decide decide) {
     if (!records.empty()) {
       raft::Effects effects;
       const Status appended = AppendRecords(records, &effects);
-      // The log is as it was: there may be room for the next write.
+      // The log is unchanged, and there may be space for the next write.
       if (MayPass(appended)) {
         co_await HandOver(appended);
         co_return MakeStatus(StatusCode::kUnavailable, "the metadata log can't be written: {}",
@@ -158,7 +160,8 @@ env::Task<StatusOr<Offset>> KraftLog::Write(Decide decide) {
   co_return end;
 }
 
-// One at a time. Ends when everything is on the disk, or this node leads no more.
+// Only one instance of this loop runs at a time. It ends when all records are on disk, or when this node is
+// no longer the leader.
 env::Task<void> KraftLog::SyncLoop(Hold) {
   for (;;) {
     storage::FlushPlan plan;
@@ -177,12 +180,13 @@ env::Task<void> KraftLog::SyncLoop(Hold) {
       if (no_room) co_await HandOver(status);
       if (status.ok()) {
         plan = std::move(*planned);
-        // Sealed here: what is appended while the disk works belongs to the next round.
+        // The update ends here, because records that are appended during the sync belong to the next round.
         Seal();
       }
     }
     if (no_room) {
-      // It is appended; if this node still leads it will be committed when there is room.
+      // The records are already appended. If this node remains the leader, they are committed once there is
+      // space.
       (void)co_await stop_.SleepFor(kNoRoomRetry);
       continue;
     }
@@ -200,7 +204,7 @@ env::Task<void> KraftLog::SyncLoop(Hold) {
         continue;
       }
       log().MarkFlushed(plan, NowMs());
-      // What it commits is published from here, before the disk is busy again with what came meanwhile.
+      // This task publishes what the sync committed before it starts the next sync.
       publish = !std::exchange(publishing_, true);
       (void)co_await member_.Perform(member_.Step(raft::Flushed{log().recovery_point()}));
     }
@@ -208,7 +212,7 @@ env::Task<void> KraftLog::SyncLoop(Hold) {
   }
 }
 
-// ---- start and stop
+// ---- Starting and stopping
 
 env::Task<Status> KraftLog::Start() {
   bool leads = false;
@@ -242,7 +246,7 @@ env::Task<Status> KraftLog::Stop() {
     for (CatchUp& waiting : std::exchange(catching_up_, {}))
       waiting.done->Set(MakeStatus(StatusCode::kCancelled, "the metadata log is stopped"));
   }
-  // Those who were let in before are answered first.
+  // Writes that were accepted earlier get a chance to complete.
   (void)co_await Drain();
   if (started_) co_await member_.Stop();
   {
@@ -257,7 +261,7 @@ env::Task<Status> KraftLog::Stop() {
   co_return closed;
 }
 
-// Others may never answer: only what the local disk does is waited for without end.
+// The other voters may never respond, so the wait is unbounded only if this node is the only voter.
 env::Task<bool> KraftLog::Drain() {
   std::shared_ptr<env::OneShot<bool>> drained;
   bool alone = false;
@@ -282,14 +286,15 @@ env::Task<void> KraftLog::NoOpLoop(Hold) {
     if (!leader()->is_local) continue;
     Decide no_op = [this](const WriteContext& context) {
       EncodedRecords records;
-      // Only when idle: anything else that was appended tells observers as well how far the log is.
+      // A NoOp record is only needed when the log is idle. Any other record also shows observers that the log
+      // advances.
       if (member_.NowMs() - last_append_ms_ >= options_.config.max_idle_interval_ms &&
           context.image.features.metadata_version() > 0) {
         records.push_back(NoOp());
       }
       return records;
     };
-    // Who leads no more is refused.
+    // The write fails if this node has lost the leadership in the meantime, which is harmless.
     (void)co_await Write(std::move(no_op));
   }
 }

@@ -1,8 +1,9 @@
-// KraftLog: the MetadataLog of a quorum member: what the log's records mean, above QuorumMember. Inside of
-// this folder only; others see metadata_log.h.
+// KraftLog implements MetadataLog. It interprets the metadata records, and leaves storage and the Raft
+// protocol to QuorumMember. This header is internal to broker/metadata. Other code uses metadata_log.h.
 //
-// `replay_` has everything that was appended while this node leads, and what is published otherwise. An
-// update is sealed from it, waits until it is committed, and is published.
+// On the leader, `replay_` includes every appended record, so that new decisions see earlier uncommitted
+// ones. On other nodes, it includes only committed records. Seal() turns the changes in `replay_` into an
+// update, which waits in a queue until it is committed and is then published.
 #pragma once
 
 #include <atomic>
@@ -50,18 +51,18 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   struct Waiter {
     Offset end_offset;
     std::shared_ptr<Done> done;
-    std::optional<env::MonotonicTime> appended_at;  // nothing: it wrote nothing itself
+    std::optional<env::MonotonicTime> appended_at;  // Empty if the write appended no records.
   };
   struct Update {
     MetadataUpdate update;
     Offset end;
   };
   struct CatchUp {
-    std::optional<Offset> target;  // once a leader told what is committed
+    std::optional<Offset> target;  // Set once a leader has reported its high watermark.
     std::shared_ptr<Done> done;
   };
 
-  // ---- loading
+  // ---- Loading
   Status ReplayStored();
 
   // ---- QuorumHandler
@@ -73,7 +74,7 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   void OnStepped() override;
   void OnFailure(const Status& status) override;
 
-  // ---- inside the lane
+  // ---- Methods that must be called inside the lane
   Status Refusal() const;
   Status AppendRecords(const EncodedRecords& records, raft::Effects* effects);
   std::shared_ptr<Done> WaitFor(Offset end_offset, bool appended);
@@ -82,7 +83,8 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   void NoteCommitLatency(Offset committed_end);
   std::vector<std::shared_ptr<Done>> TakeWaiters(Offset end_offset);
   void FailWaiters(const Status& status);
-  // The log can't be written for the time being: another voter leads on, if the others are enough.
+  // Called when the disk is full or read-only. Steps down as leader if the other voters that are caught up
+  // form a majority.
   env::Task<void> HandOver(const Status& why);
   Offset replayed_end() const { return replay_.provenance().end_offset(); }
   Status ReplayTo(Offset end, uint64_t max_bytes);
@@ -95,7 +97,7 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   bool SnapshotDue() const;
   void TellDrained();
 
-  // ---- outside
+  // ---- Methods that must be called outside the lane
   env::Task<void> SyncLoop(Hold);
   env::Task<void> PublishInBackground(Hold);
   env::Task<void> PublishCommitted();
@@ -120,31 +122,36 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   QuorumServer server_;
   env::Lane& lane_;
 
-  // Of the lane.
+  // The members below are guarded by the lane.
   LogReplay replay_;
-  // Where a node begins that has published nothing: the snapshot.
+  // The state of the loaded snapshot. A replay restarts from it if nothing has been published yet.
   LogReplay loaded_;
-  ImagePtr taken_;  // of the last update that was given to the publishers; null after a new snapshot
-  ImagePtr given_;  // likewise, and stays
+  // The image of the last update that was passed to the publishers. It is reset to null when a fetched
+  // snapshot is installed.
+  ImagePtr taken_;
+  ImagePtr given_;  // The same image as above, but it is kept when a snapshot is installed.
+  // The updates that wait to be committed, oldest first.
   std::deque<Update> sealed_;
+  // True if the next update must be marked as a complete image.
   bool everything_pending_ = true;
   bool started_ = false;
   bool stopped_ = false;
   bool syncing_ = false;
   bool publishing_ = false;
   Status failure_;
-  Offset published_end_{-1};  // -1: nothing is published
+  Offset published_end_{-1};  // The end offset of the published records, or -1 if there are none.
   std::atomic<int64_t> applied_offset_{-1};
   std::vector<Waiter> waiters_;
   std::vector<CatchUp> catching_up_;
   RecentLatency commit_latency_;
-  int64_t last_append_ms_ = 0;  // monotonic
+  int64_t last_append_ms_ = 0;  // Measured on the monotonic clock.
   uint64_t bytes_since_snapshot_ = 0;
   int64_t last_snapshot_ms_ = 0;
   bool taking_snapshot_ = false;
-  std::shared_ptr<env::OneShot<bool>> drained_;  // Stop() waits for it
+  std::shared_ptr<env::OneShot<bool>> drained_;  // Stop() waits on this for pending work to finish.
 
-  // Leadership of this node that isn't told yet: everything before it has to be published.
+  // The first offset of this node's epoch, while its leadership has not been announced. The announcement
+  // waits until the record at this offset has been published.
   std::optional<Offset> own_epoch_start_;
   std::deque<QuorumLeader> leaders_to_tell_;
   QuorumLeader last_leader_;

@@ -1,4 +1,4 @@
-// Quorums of several members in the simulated world.
+// Tests quorums with several members in the simulator.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -16,7 +16,7 @@ using testing::TestQuorum;
 using testing::TestQuorumOptions;
 using Death = env::SimNode::Death;
 
-TEST(KraftLogCluster, ThreeElectReplicateAndFailOver) {
+TEST(KraftLogCluster, ThreeVotersElectReplicateAndFailOver) {
   env::SimWorld world(1);
   TestQuorum quorum(world, {.voters = 3, .observers = 1});
   quorum.StartAll();
@@ -35,7 +35,7 @@ TEST(KraftLogCluster, ThreeElectReplicateAndFailOver) {
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
 }
 
-TEST(KraftLogCluster, AtRestTheLeaderIsHeardOfWhateverItsWallClockSays) {
+TEST(KraftLogCluster, IdleLeaderWritesNoOpsAfterWallClockJumpsBack) {
   env::SimWorld world(19);
   TestQuorum quorum(world, {.voters = 3});
   quorum.StartAll();
@@ -57,11 +57,11 @@ TEST(KraftLogCluster, AtRestTheLeaderIsHeardOfWhateverItsWallClockSays) {
   world.RunFor(absl::Seconds(10));
   const Offset end = quorum.log(leader).Describe().log_end_offset;
   EXPECT_GE(end - before, 15);
-  // That the last one is committed may be told with the next.
+  // The commit of the last NoOp record may only be reported together with the next one.
   for (size_t i = 0; i < quorum.size(); ++i) EXPECT_GE(quorum.log(i).applied_offset() + 3, end) << i;
 }
 
-TEST(KraftLogCluster, AHostThatVanishesIsNoticedByTimeOut) {
+TEST(KraftLogCluster, DetectsVanishedHostByTimeout) {
   env::SimWorld world(2);
   TestQuorum quorum(world, {.voters = 3});
   quorum.StartAll();
@@ -74,7 +74,7 @@ TEST(KraftLogCluster, AHostThatVanishesIsNoticedByTimeOut) {
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
 }
 
-TEST(KraftLogCluster, ALeaderThatStopsHandsOver) {
+TEST(KraftLogCluster, StoppingLeaderHandsOver) {
   env::SimWorld world(3);
   TestQuorum quorum(world, {.voters = 3});
   quorum.StartAll();
@@ -88,7 +88,7 @@ TEST(KraftLogCluster, ALeaderThatStopsHandsOver) {
   EXPECT_LT(world.now() - begun, absl::Milliseconds(400));
 }
 
-TEST(KraftLogCluster, ALeaderThatNobodyAnswersStopsSoon) {
+TEST(KraftLogCluster, IsolatedLeaderStopsPromptly) {
   env::SimWorld world(4);
   TestQuorum quorum(world, {.voters = 3});
   quorum.StartAll();
@@ -100,14 +100,14 @@ TEST(KraftLogCluster, ALeaderThatNobodyAnswersStopsSoon) {
   world.network().HealAll();
 }
 
-TEST(KraftLogCluster, APartitionedLeaderLosesWhatIsNotCommitted) {
+TEST(KraftLogCluster, PartitionedLeaderLosesUncommittedRecords) {
   env::SimWorld world(5);
   TestQuorum quorum(world, {.voters = 3});
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   const size_t first = *quorum.Leader();
   quorum.Isolate(first);
-  // It goes on writing, to itself.
+  // The isolated leader keeps appending to its own log.
   ASSERT_TRUE(world.RunUntil(
       [&] {
         const auto leader = quorum.Leader();
@@ -121,7 +121,7 @@ TEST(KraftLogCluster, APartitionedLeaderLosesWhatIsNotCommitted) {
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
 }
 
-TEST(KraftLogCluster, WhoIsFarBehindGetsTheSnapshot) {
+TEST(KraftLogCluster, LaggingNodeFetchesSnapshot) {
   env::SimWorld world(6);
   TestQuorumOptions options;
   options.observers = 1;
@@ -140,7 +140,7 @@ TEST(KraftLogCluster, WhoIsFarBehindGetsTheSnapshot) {
   quorum.Start(2);
   quorum.Start(3);
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
-  // What it has of the snapshot is enough to lead.
+  // The fetched snapshot is sufficient for the node to become the leader.
   quorum.Crash(*quorum.Leader(), Death::kPower);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(5));
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
@@ -162,7 +162,7 @@ TEST(KraftLogCluster, StaticVoters) {
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
 }
 
-// Who votes, as the leader knows it: how many of them with a directory.
+// Returns the number of voters that have a directory ID in the leader's voter set.
 size_t VotersWithDirectories(TestQuorum& quorum) {
   size_t known = 0;
   for (const raft::Voter& voter : quorum.log(*quorum.Leader()).Describe().voter_set.voters)
@@ -179,7 +179,7 @@ TEST(KraftLogCluster, StaticVotersBecomeDynamicOnes) {
   EXPECT_TRUE(absl::IsFailedPrecondition(quorum.RaiseKraftVersion()))
       << "followers haven't told of themselves";
   EXPECT_EQ(VotersWithDirectories(quorum), 0u);
-  // Each leader anew.
+  // The voters must report their directory IDs to each new leader.
   quorum.Crash(*quorum.Leader(), Death::kProcess);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   quorum.StartAll();
@@ -197,7 +197,7 @@ TEST(KraftLogCluster, StaticVotersBecomeDynamicOnes) {
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
   for (size_t i = 0; i < 4; ++i) EXPECT_EQ(quorum.log(i).cache().Current()->features.kraft_version, 1) << i;
-  // It is in the log, which counts more than the configuration.
+  // The voter set is now in the log, which takes precedence over the configuration.
   for (size_t i = 0; i < 4; ++i) quorum.Crash(i, Death::kPower);
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
@@ -210,7 +210,7 @@ TEST(KraftLogCluster, StaticVotersBecomeDynamicOnes) {
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
 }
 
-TEST(KraftLogCluster, ControllersJoinByThemselves) {
+TEST(KraftLogCluster, ControllersJoinAutomatically) {
   env::SimWorld world(14);
   TestQuorum quorum(world, {.voters = 1, .observers = 2, .all_controllers = true, .auto_join = true});
   const auto voters_are = [&](size_t count) {
@@ -221,7 +221,7 @@ TEST(KraftLogCluster, ControllersJoinByThemselves) {
   ASSERT_TRUE(world.RunUntil([&] { return voters_are(3); }, absl::Seconds(30)));
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
-  // One of them loses its disk: it takes the place of the one that it was.
+  // A voter loses its disk, and replaces its old entry in the voter set.
   const size_t lost = *quorum.Leader() == 2 ? 1 : 2;
   const DirectoryId before = quorum.directory_id(lost);
   quorum.ReplaceDisk(lost);
@@ -240,7 +240,7 @@ TEST(KraftLogCluster, ControllersJoinByThemselves) {
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10)) << "it counts";
 }
 
-TEST(KraftLogCluster, FiveSurviveTwo) {
+TEST(KraftLogCluster, FiveVotersSurviveTwoFailures) {
   env::SimWorld world(8);
   TestQuorum quorum(world, {.voters = 5});
   quorum.StartAll();
@@ -253,7 +253,7 @@ TEST(KraftLogCluster, FiveSurviveTwo) {
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
 }
 
-TEST(KraftLogCluster, AllStartAgain) {
+TEST(KraftLogCluster, RecoversAfterAllNodesLosePower) {
   env::SimWorld world(9);
   TestQuorum quorum(world, {.voters = 3, .observers = 1});
   for (int life = 0; life < 3; ++life) {
@@ -282,13 +282,13 @@ TEST(KraftLogCluster, VotersAreAddedAndRemoved) {
   for (size_t i = 0; i < 3; ++i) EXPECT_EQ(quorum.log(i).Describe().voter_set.voters.size(), 3u);
   EXPECT_EQ(quorum.log(0).Describe().voters.size(), 3u);
 
-  // The leader goes: another leads, without it.
+  // The leader removes itself, and another voter takes over.
   EXPECT_EQ(quorum.RemoveVoter(0, 0), 0);
   ASSERT_TRUE(world.RunUntil([&] { return quorum.Leader() && *quorum.Leader() != 0; }, absl::Seconds(10)));
   EXPECT_EQ(quorum.RemoveVoter(*quorum.Leader(), 0), 127) << "VOTER_NOT_FOUND";
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   EXPECT_EQ(quorum.log(*quorum.Leader()).Describe().voter_set.voters.size(), 2u);
-  // All of it is in the log and outlives everybody.
+  // The changes are in the log, so they survive a crash of all nodes.
   for (size_t i = 0; i < 3; ++i) quorum.Crash(i, Death::kPower);
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
@@ -296,7 +296,7 @@ TEST(KraftLogCluster, VotersAreAddedAndRemoved) {
   EXPECT_NE(*quorum.Leader(), 0u);
 }
 
-TEST(KraftLogCluster, AVoterThatMovedTellsTheLeader) {
+TEST(KraftLogCluster, VoterReportsNewEndpointToLeader) {
   env::SimWorld world(11);
   TestQuorum quorum(world, {.voters = 3});
   quorum.StartAll();
@@ -306,7 +306,7 @@ TEST(KraftLogCluster, AVoterThatMovedTellsTheLeader) {
     const raft::Voter* voter = described.voter_set.Find(NodeId(static_cast<int32_t>(i) + 1));
     return voter->endpoints[0].port;
   };
-  // All of them in turn, whoever leads.
+  // Each voter changes its port in turn, including the leader.
   for (size_t i = 0; i < 3; ++i) {
     quorum.Crash(i, Death::kProcess);
     quorum.set_port(i, 10'001);
@@ -319,7 +319,7 @@ TEST(KraftLogCluster, AVoterThatMovedTellsTheLeader) {
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
 }
 
-TEST(KraftLogCluster, AnOpenTransactionEndsWithItsLeader) {
+TEST(KraftLogCluster, NewLeaderAbortsOpenTransaction) {
   env::SimWorld world(12);
   TestQuorum quorum(world, {.voters = 3, .observers = 1});
   quorum.StartAll();
@@ -335,8 +335,8 @@ TEST(KraftLogCluster, AnOpenTransactionEndsWithItsLeader) {
   for (size_t i = 0; i < quorum.size(); ++i) EXPECT_FALSE(quorum.HasTopic(i, "half")) << i;
 }
 
-// Publishers take the first image for the truth: the broker sets partitions aside that aren't in it.
-TEST(KraftLogCluster, WhoLedWithoutCommittingAnythingBeginsWithEverything) {
+// Publishers treat the first image as complete. The broker sets aside partitions that it does not contain.
+TEST(KraftLogCluster, FormerLeaderWithoutCommitsPublishesCompleteFirstImage) {
   env::SimWorld world(15);
   TestQuorum quorum(world, {.voters = 3, .name_bytes = 20'000});
   quorum.StartAll();
@@ -429,7 +429,7 @@ void RunFaults(uint64_t seed) {
   ASSERT_TRUE(quorum.RunUntilCaughtUp(absl::Seconds(60)));
 }
 
-TEST(KraftLogCluster, NothingAcknowledgedIsLostAndThereIsOneHistory) {
+TEST(KraftLogCluster, RandomFaultsLoseNoAcknowledgedWriteAndKeepOneHistory) {
   for (const uint64_t seed : SimulationSeeds(2, 20)) {
     RunFaults(seed);
     if (::testing::Test::HasFailure()) return;

@@ -1,4 +1,4 @@
-// The metadata log in the simulated world: power cuts that lose what was not synced, at any moment.
+// Tests the metadata log in the simulator, with power failures at random times that discard unsynced data.
 #include <gtest/gtest.h>
 
 #include "broker/metadata/format.h"
@@ -13,7 +13,7 @@ namespace {
 
 struct Progress {
   bool started = false;
-  int acknowledged = 0;  // topics 0 … acknowledged - 1 were committed
+  int acknowledged = 0;  // The topics with numbers below this one were committed.
 };
 
 std::string TopicName(int i) { return "topic-" + std::to_string(i); }
@@ -26,7 +26,7 @@ env::Task<void> Live(MetadataLog* log, Progress* progress) {
     const int i = progress->acknowledged;
     Decide create = [i](const WriteContext& context) {
       EncodedRecords records;
-      // It may be there already: appended before the crash, though nobody was told.
+      // The topic may have been appended before the crash without being acknowledged.
       if (context.image.topics.Find(TopicName(i)) == nullptr) {
         kafka::TopicRecord record;
         record.name = TopicName(i);
@@ -78,7 +78,7 @@ void RunSeed(uint64_t seed) {
     progress.started = false;
     env::Spawn(*env.executors[0], Live(log.get(), &progress));
     ASSERT_TRUE(world.RunUntil([&] { return progress.started; }, absl::Seconds(10)));
-    // What was acknowledged in any life before is there.
+    // All topics that were acknowledged before any crash still exist.
     for (int i = 0; i < progress.acknowledged; ++i) {
       ASSERT_NE(log->cache().Current()->topics.Find(TopicName(i)), nullptr) << TopicName(i);
     }

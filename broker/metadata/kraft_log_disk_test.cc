@@ -1,4 +1,4 @@
-// Quorums in the simulated world whose members have full or slow disks.
+// Tests simulated quorums whose members have full or slow disks.
 #include <gtest/gtest.h>
 
 #include "broker/metadata/test_quorum.h"
@@ -10,7 +10,7 @@ using testing::TestQuorum;
 using testing::TestQuorumOptions;
 using Death = env::SimNode::Death;
 
-TEST(KraftLogDisk, AVoterWithoutRoomIsCountedOnAgainOnceThereIsSome) {
+TEST(KraftLogDisk, VoterWithFullDiskVotesAgainWhenSpaceIsFreed) {
   env::SimWorld world(16);
   TestQuorum quorum(world, {.voters = 3});
   quorum.StartAll();
@@ -24,7 +24,7 @@ TEST(KraftLogDisk, AVoterWithoutRoomIsCountedOnAgainOnceThereIsSome) {
   EXPECT_FALSE(quorum.Leader()) << "one of two can neither vote nor lead";
   EXPECT_FALSE(quorum.log(full).Describe().failed);
 
-  // The others are enough; it follows them as far as it can.
+  // The other two voters form a majority, and the voter with the full disk still learns of the new leader.
   quorum.Start(first);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   ASSERT_NE(*quorum.Leader(), full);
@@ -37,14 +37,14 @@ TEST(KraftLogDisk, AVoterWithoutRoomIsCountedOnAgainOnceThereIsSome) {
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10)) << "its vote is needed";
 }
 
-TEST(KraftLogDisk, WhoIsElectedAndHasNoRoomLeavesItToAnother) {
+TEST(KraftLogDisk, ElectedVoterWithFullDiskStepsDown) {
   env::SimWorld world(17);
   TestQuorum quorum(world, {.voters = 5});
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   quorum.set_writing(false);
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
-  // All but two can vote, and not write what a leader begins with.
+  // Two of the followers can store a vote, but cannot append the first record of a new leader.
   std::vector<size_t> full;
   for (size_t i = 0; i < 5 && full.size() < 2; ++i) {
     if (i != *quorum.Leader()) full.push_back(i);
@@ -64,7 +64,7 @@ TEST(KraftLogDisk, WhoIsElectedAndHasNoRoomLeavesItToAnother) {
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
 }
 
-TEST(KraftLogDisk, AnActiveLeaderWithoutRoomHandsOver) {
+TEST(KraftLogDisk, LeaderHandsOverWhenItsDiskFills) {
   env::SimWorld world(20);
   TestQuorum quorum(world, {.voters = 3});
   quorum.StartAll();
@@ -81,12 +81,12 @@ TEST(KraftLogDisk, AnActiveLeaderWithoutRoomHandsOver) {
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
 }
 
-TEST(KraftLogDisk, WhereNobodyHasRoomTheLeadDoesntGoRoundWithoutEnd) {
+TEST(KraftLogDisk, ElectionRateIsBoundedWhenAllDisksAreFull) {
   env::SimWorld world(21);
   TestQuorum quorum(world, {.voters = 3});
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
-  // They can vote, and no leader can write what it begins with.
+  // All voters can store a vote, but no leader can append its first record.
   for (size_t i = 0; i < 3; ++i) {
     quorum.node(i).disk().AddFault(
         {.pattern = "*.log", .op = env::DiskOp::kWrite, .kind = env::DiskFaultKind::kNoSpace});
@@ -97,13 +97,13 @@ TEST(KraftLogDisk, WhereNobodyHasRoomTheLeadDoesntGoRoundWithoutEnd) {
     EXPECT_FALSE(quorum.log(i).Describe().failed) << i;
     quorum.node(i).disk().ClearFaults();
   }
-  // About one turn of each in an election time-out.
+  // Each voter is elected about once per election timeout.
   EXPECT_LT(quorum.log(0).Describe().leader_epoch - before, 50);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
 }
 
-TEST(KraftLogDisk, TheOnlyVoterLeadsAsSoonAsThereIsRoom) {
+TEST(KraftLogDisk, OnlyVoterLeadsWhenSpaceIsFreed) {
   env::SimWorld world(18);
   TestQuorum quorum(world, {.voters = 1});
   quorum.StartAll();
@@ -120,7 +120,7 @@ TEST(KraftLogDisk, TheOnlyVoterLeadsAsSoonAsThereIsRoom) {
   EXPECT_TRUE(quorum.Stop(0)->ok());
 }
 
-TEST(KraftLogDisk, ABrokerAloneWaitsForNoSync) {
+TEST(KraftLogDisk, BrokerOnlyNodeDoesNotSyncLog) {
   env::SimWorld world(20);
   TestQuorum quorum(world, {.voters = 3, .observers = 1});
   quorum.StartAll();
@@ -131,14 +131,14 @@ TEST(KraftLogDisk, ABrokerAloneWaitsForNoSync) {
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
   EXPECT_FALSE(quorum.log(3).Describe().failed);
   quorum.node(3).disk().RemoveFault(fault);
-  // What it loses with the power it fetches again.
+  // The broker fetches the records that it loses in a power failure again.
   quorum.set_writing(false);
   quorum.Crash(3, Death::kPower);
   quorum.Start(3);
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
 }
 
-// Three voters whose logs begin behind a snapshot, and an observer that hasn't started yet.
+// Sets up three voters whose logs start after a snapshot, and an observer that has not started yet.
 class KraftLogSnapshotTest : public ::testing::Test {
  protected:
   static TestQuorumOptions Options() {
@@ -161,14 +161,14 @@ class KraftLogSnapshotTest : public ::testing::Test {
   TestQuorum quorum{world, Options()};
 };
 
-TEST_F(KraftLogSnapshotTest, IsTakenOverHoweverSlowTheDisk) {
-  // Longer than a leader is waited for.
+TEST_F(KraftLogSnapshotTest, IsInstalledOnSlowDisk) {
+  // The delay is longer than the fetch timeout.
   quorum.node(3).SetBlockingDelay(absl::Seconds(3), absl::Seconds(4));
   quorum.Start(3);
   EXPECT_TRUE(quorum.RunUntilCaughtUp(absl::Minutes(2)));
 }
 
-TEST_F(KraftLogSnapshotTest, IsTakenOverBeforeThereIsRoomForTheLogBehindIt) {
+TEST_F(KraftLogSnapshotTest, IsInstalledWithoutSpaceForNewSegment) {
   quorum.Start(3);
   quorum.node(3).disk().AddFault(
       {.pattern = "*.log", .op = env::DiskOp::kOpen, .kind = env::DiskFaultKind::kNoSpace});
@@ -179,7 +179,7 @@ TEST_F(KraftLogSnapshotTest, IsTakenOverBeforeThereIsRoomForTheLogBehindIt) {
   EXPECT_TRUE(quorum.RunUntilCaughtUp());
 }
 
-TEST_F(KraftLogSnapshotTest, IsFetchedAgainIfItCantGetItsName) {
+TEST_F(KraftLogSnapshotTest, IsFetchedAgainIfRenameFails) {
   quorum.Start(3);
   quorum.node(3).disk().AddFault(
       {.pattern = "*.part", .op = env::DiskOp::kRename, .kind = env::DiskFaultKind::kNoSpace});

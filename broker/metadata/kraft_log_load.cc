@@ -1,4 +1,4 @@
-// Loading: the newest snapshot, the log behind it, the quorum's state.
+// Loads the newest snapshot, the records after it, and the election state.
 #include <algorithm>
 #include <utility>
 
@@ -44,11 +44,12 @@ Status KraftLog::Load() {
                       member_.store().directory());
   }
   if (voters.IsOnlyVoter(member_.local()) && !member_.repair().in_progress()) {
-    // Whatever is in the log will be committed.
+    // The only voter will commit everything that is in its log, so it keeps the replayed state.
     replay_.set_control(member_.control().Latest());
   } else if (options_.transport == nullptr) {
     return MakeStatus(StatusCode::kInvalidArgument, "a quorum of several members can't do without a network");
   } else {
+    // The tail of the log may be uncommitted. It is replayed again when the high watermark is known.
     replay_ = loaded_;
     bytes_since_snapshot_ = 0;
   }
@@ -57,7 +58,8 @@ Status KraftLog::Load() {
   return OkStatus();
 }
 
-// All of it, which checks it, and for what its control records say: they count from when they are appended.
+// Replays the whole log. This validates the records and collects the control records, which take effect
+// before they are committed.
 Status KraftLog::ReplayStored() {
   ControlHistory& control = member_.control();
   control.Reset(member_.WithStaticVoters(replay_.control()));

@@ -1,4 +1,4 @@
-// What is committed, to the publishers; who leads, to the listeners.
+// Delivers committed metadata to the publishers, and leader changes to the listeners.
 #include <algorithm>
 #include <utility>
 
@@ -11,13 +11,13 @@
 namespace dohle::metadata {
 namespace {
 
-// Of the log, in one update of a node that follows.
+// The number of log bytes that a follower replays for one update.
 constexpr uint64_t kReplayBytes = uint64_t{1} << 20;
 constexpr uint64_t kEverything = uint64_t{4} << 20;
 
 }  // namespace
 
-// ---- replay
+// ---- Replay
 
 Status KraftLog::ReplayTo(Offset end, uint64_t max_bytes) {
   DOHLE_ASSIGN_OR_RETURN(
@@ -30,12 +30,13 @@ Status KraftLog::ReplayTo(Offset end, uint64_t max_bytes) {
   return OkStatus();
 }
 
-// From what was published on: what was appended and isn't committed may never be.
+// Resets the replay to the last published image, because the uncommitted records may be truncated.
 void KraftLog::RestartReplay() {
   sealed_.clear();
   if (taken_ == nullptr) {
     replay_ = loaded_;
-    everything_pending_ = true;  // also if it was sealed: that was never given to anybody
+    // The complete image may have been sealed already, but it was never published.
+    everything_pending_ = true;
     return;
   }
   replay_ = LogReplay(taken_);
@@ -49,7 +50,7 @@ Status KraftLog::OnBecomeLeader(raft::Effects* effects) {
   replay_.set_control(member_.control().Latest());
   own_epoch_start_ = member_.raft().epoch_start_offset();
   if (replay_.in_transaction()) {
-    // Whoever led before didn't come to the end of it (KIP-866).
+    // The previous leader did not finish its transaction (KIP-866).
     kafka::AbortTransactionRecord abort;
     abort.reason = kafka::Text("Controller failover");
     const EncodedRecords records{kafka::EncodeMetadataRecord(std::move(abort), 0)};
@@ -87,7 +88,7 @@ void KraftLog::OnSnapshotFetched(LogReplay replay) {
   bytes_since_snapshot_ = 0;
 }
 
-// ---- publishing
+// ---- Publishing
 
 void KraftLog::OnHighWatermark() {
   NoteCommitLatency(member_.raft().high_watermark());
@@ -109,7 +110,7 @@ void KraftLog::Seal() {
   const bool everything = std::exchange(everything_pending_, false);
   if (everything) replay_.MarkEverything();
   MetadataUpdate update = replay_.Take();
-  // After a snapshot that was fetched: those who compare do so with what they have.
+  // After a fetched snapshot, publishers must compare the new image with the last one that they received.
   if (everything && given_ != nullptr) update.before = given_;
   sealed_.push_back({std::move(update), replayed_end()});
 }
@@ -124,7 +125,8 @@ StatusOr<std::optional<KraftLog::Update>> KraftLog::NextUpdate() {
       if (!replay_.in_transaction() && !everything_pending_) break;
     }
   }
-  // Publishers take the first image for the truth, and set aside what isn't in it: half of it would be wrong.
+  // Publishers treat the first image as complete, and the broker sets aside partitions that it does not
+  // contain. That image must therefore include everything that the leader has committed.
   if (everything_pending_ && replayed_end() < member_.CommittedInLane().value_or(Offset(INT64_MAX)))
     return next;
   if (sealed_.empty() && replayed_end() <= committed && !replay_.in_transaction()) Seal();
@@ -135,7 +137,8 @@ StatusOr<std::optional<KraftLog::Update>> KraftLog::NextUpdate() {
   return next;
 }
 
-// One at a time, as publishing_ says. Ends when everything that is committed is published.
+// `publishing_` ensures that only one instance runs at a time. It ends when all committed records are
+// published.
 env::Task<void> KraftLog::PublishCommitted() {
   for (;;) {
     std::optional<Update> next;
@@ -175,7 +178,7 @@ env::Task<void> KraftLog::Publish(MetadataUpdate update) {
   for (MetadataPublisher* publisher : publishers_) co_await publisher->Publish(update);
 }
 
-// ---- catching up
+// ---- Catching up
 
 void KraftLog::CheckCaughtUp() {
   if (catching_up_.empty()) return;
@@ -201,7 +204,7 @@ env::Task<Status> KraftLog::WaitUntilCaughtUp() {
   co_return *std::move(status);
 }
 
-// ---- who leads
+// ---- Leader changes
 
 void KraftLog::Announce(raft::KnownLeader known, bool is_local) {
   QuorumLeader leader{known.id, known.epoch, std::move(known.endpoints), is_local};
@@ -239,7 +242,7 @@ env::Task<void> KraftLog::WaitUntilTold() {
   (void)co_await told_->WaitForever();
 }
 
-// ---- describing
+// ---- Describing the quorum
 
 void KraftLog::OnStepped() {
   CheckCaughtUp();
@@ -268,7 +271,7 @@ void KraftLog::OnStepped() {
 
 QuorumDescription KraftLog::Describe() const {
   QuorumDescription description = *description_.Current();
-  // The leader has always just fetched from itself.
+  // The leader is always caught up with itself.
   for (raft::ReplicaProgress& voter : description.voters) {
     if (voter.key.id != description.leader_id) continue;
     voter.last_fetch_ms = NowMs();

@@ -1,4 +1,4 @@
-// When snapshots are taken, and what may go once they are.
+// Decides when to write a snapshot, and deletes the files that a new snapshot makes obsolete.
 #include <utility>
 
 #include "broker/metadata/kraft_log.h"
@@ -15,7 +15,7 @@ bool KraftLog::SnapshotDue() const {
          NowMs() - last_snapshot_ms_ >= options_.config.max_snapshot_interval_ms;
 }
 
-// For the interval; what is due by size is seen where it is published.
+// This loop handles the time-based trigger. PublishCommitted() checks the size-based trigger.
 env::Task<void> KraftLog::SnapshotLoop(Hold) {
   while (!co_await stop_.SleepFor(absl::Seconds(60))) {
     bool due = false;

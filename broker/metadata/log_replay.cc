@@ -9,10 +9,11 @@
 namespace dohle::metadata {
 namespace {
 
-// Kafka's KafkaRaftClient.MAX_BATCH_SIZE_BYTES is 8 MiB; compressed batches are bounded by the same.
+// The limit on the decompressed size of a batch. Apache Kafka's batches have at most 8 MiB
+// (KafkaRaftClient.MAX_BATCH_SIZE_BYTES).
 constexpr size_t kMaxBatchContent = size_t{64} << 20;
 
-// Framed: version of the frame, then the type, which is below 128 in all that are known.
+// The record type follows the frame version. All known types are below 128, so the varint takes one byte.
 int16_t TypeOf(std::string_view framed) {
   return framed.size() < 2 ? int16_t{-1} : static_cast<int16_t>(static_cast<uint8_t>(framed[1]));
 }

@@ -1,6 +1,8 @@
-// LogReplay: stored batches, of a snapshot or of the log, into images. Honours metadata transactions
-// (KIP-866): what lies between BeginTransaction and EndTransaction shows all at once, or after
-// AbortTransaction never. Pure: bytes in, images out.
+// LogReplay builds metadata images from the record batches of a snapshot or of the log. It implements
+// metadata transactions (KIP-866): the records between BeginTransaction and EndTransaction become visible
+// together, and AbortTransaction discards them.
+//
+// This class performs no I/O and is not thread-safe.
 #pragma once
 
 #include <optional>
@@ -16,25 +18,27 @@ class LogReplay {
  public:
   explicit LogReplay(ImagePtr base) : delta_(std::move(base)) {}
 
-  // One batch whose sizes have been checked; checks its CRC. kDataLoss if it is broken or contradicts the
-  // image: the replay is then unusable.
+  // Verifies the checksum of `batch` and applies its records. The caller must have validated the batch's size
+  // fields. Returns kDataLoss if the batch is damaged or contradicts the image, and kUnimplemented if a
+  // record has an unknown type. The replay must not be used after an error.
   Status Apply(const kafka::RecordBatchView& batch);
-  // One framed record at that place of the log, as the leader appends them.
+  // Applies one framed record that the leader has just appended. This does not change provenance(), so the
+  // caller must call Advance() afterwards.
   Status ApplyRecord(std::string_view framed);
   void Advance(const Provenance& provenance) { provenance_ = provenance; }
 
-  // Everything applied, an open transaction included.
+  // Returns the image with all applied records, including those of an open transaction.
   const MetadataImage& image() const { return delta_.image(); }
   bool in_transaction() const { return before_transaction_.has_value(); }
   const ControlState& control() const { return control_; }
   void set_control(ControlState control);
   const Provenance& provenance() const { return provenance_; }
-  // Marks of the snapshot that has been read.
+  // These accessors report the snapshot header and footer that have been read, and the header's timestamp.
   bool saw_header() const { return saw_header_; }
   bool saw_footer() const { return saw_footer_; }
   int64_t snapshot_timestamp_ms() const { return snapshot_timestamp_ms_; }
 
-  // What was applied since the last call. Not within a transaction.
+  // Returns the changes that were applied since the previous call. No transaction may be open.
   MetadataUpdate Take();
   void MarkEverything() { delta_.MarkEverything(); }
 

@@ -1,19 +1,22 @@
-// MetadataLog: the driver of the metadata quorum on this node, voter or observer. It owns
-// `__cluster_metadata-0` (segments, snapshots, quorum-state), performs the effects of raft::Raft, talks to
-// the other members, replays records into images, commits writes and publishes what is committed.
+// MetadataLog runs this node's part of the metadata quorum, as a voter or as an observer. It owns the
+// directory `__cluster_metadata-0` with its segments, snapshots and quorum-state file. It executes the
+// effects of raft::Raft, communicates with the other members, replays records into images, commits writes,
+// and publishes the committed metadata.
 //
-//   auto log = MetadataLog::Open(options);       // on an I/O thread: loads snapshot and log
-//   log->AddPublisher(&replicas); …              // before Start
-//   log->AddQuorumListener(&controller); …       // likewise
-//   Status s = co_await log->Start();            // takes part: quorum_api() must be reachable by now
-//   s = co_await log->WaitUntilCaughtUp();       // a leader is known, all that it committed is published
-//   auto end = co_await log->Write(decide);      // any executor; on the leader
+//   auto log = MetadataLog::Open(options);    // Loads the snapshot and the log. Call it on an I/O thread.
+//   log->AddPublisher(&replicas);             // Must precede Start().
+//   log->AddQuorumListener(&controller);      // Must precede Start().
+//   Status s = co_await log->Start();         // Peers must be able to reach quorum_api() by now.
+//   s = co_await log->WaitUntilCaughtUp();    // Waits until the committed metadata is published.
+//   auto end = co_await log->Write(decide);   // Succeeds only on the leader.
 //   co_await log->Stop();
 //
-// A write is decided, encoded and appended inside the metadata lane, as one batch; the lane is left while the
-// disk syncs, and all writes that wait share one sync (group commit). Write returns when the records are on
-// disk, committed and published. A device that fails stops the log: every later write is refused with
-// kUnavailable and `on_fatal` is told once.
+// A write is decided, encoded and appended as one batch inside the metadata lane. The lane is released while
+// the disk syncs, and all pending writes share one sync (group commit). Write() returns when the records are
+// on disk, committed and published.
+//
+// A device failure stops the log permanently. `on_fatal` is then called once, and every later write fails
+// with kUnavailable.
 #pragma once
 
 #include <cstdint>
@@ -37,22 +40,27 @@ class QuorumApi;
 
 inline constexpr std::string_view kMetadataLogDirectory = "__cluster_metadata-0";
 
+// Each field corresponds to the Kafka property that its comment names.
 struct MetadataLogConfig {
   int64_t segment_bytes = 1 << 30;                     // metadata.log.segment.bytes
   int64_t segment_ms = int64_t{7} * 24 * 3600 * 1000;  // metadata.log.segment.ms
-  int64_t max_record_bytes_between_snapshots = int64_t{20}
-                                               << 20;  // metadata.log.max.record.bytes.between.snapshots
-  int64_t max_snapshot_interval_ms = 3'600'000;        // metadata.log.max.snapshot.interval.ms, 0 = never
-  int64_t max_retention_bytes = int64_t{100} << 20;    // metadata.max.retention.bytes, -1 = no bound
-  int64_t max_retention_ms = int64_t{7} * 24 * 3600 * 1000;  // metadata.max.retention.ms, -1 = for ever
-  int64_t max_idle_interval_ms = 500;  // metadata.max.idle.interval.ms, 0 = no NoOp records
+  // metadata.log.max.record.bytes.between.snapshots
+  int64_t max_record_bytes_between_snapshots = int64_t{20} << 20;
+  // metadata.log.max.snapshot.interval.ms. The value 0 disables time-based snapshots.
+  int64_t max_snapshot_interval_ms = 3'600'000;
+  // metadata.max.retention.bytes. The value -1 means no limit.
+  int64_t max_retention_bytes = int64_t{100} << 20;
+  // metadata.max.retention.ms. The value -1 means no limit.
+  int64_t max_retention_ms = int64_t{7} * 24 * 3600 * 1000;
+  // metadata.max.idle.interval.ms. The value 0 disables NoOp records.
+  int64_t max_idle_interval_ms = 500;
 };
 
-// What the log notes while it works; by default into nothing.
+// The metrics that the log records. The default-constructed members discard their samples.
 struct MetadataLogMetrics {
   storage::FlushTimes flush_times;
-  metrics::Histogram queue_time_us;       // how long a write waits for the metadata lane
-  metrics::Histogram processing_time_us;  // how long it takes inside, without the disk's sync
+  metrics::Histogram queue_time_us;       // The time that a write waits for the metadata lane.
+  metrics::Histogram processing_time_us;  // The time that a write spends in the lane, excluding the sync.
 };
 
 struct QuorumTimeouts {
@@ -63,119 +71,144 @@ struct QuorumTimeouts {
   int64_t retry_backoff_ms = 20;           // controller.quorum.retry.backoff.ms
 };
 
+// The objects that these options point to must outlive the log.
 struct MetadataLogOptions {
   env::FileSystem* file_system = nullptr;
   env::Clock* clock = nullptr;
   env::BlockingPool* blocking_pool = nullptr;
-  env::Executor* executor = nullptr;  // where publishers run and timers live
-  std::string log_dir;                // metadata.log.dir, else the first of log.dirs; holds meta.properties
+  env::Executor* executor = nullptr;  // The executor that runs the publishers and the timers.
+  // The value of metadata.log.dir, or else the first of log.dirs. This directory contains meta.properties.
+  std::string log_dir;
   NodeId node_id = kNoNode;
-  DirectoryId directory_id;  // of meta.properties
-  // controller.quorum.voters, for directories formatted with kraft.version 0. Else the log's voters count.
+  DirectoryId directory_id;  // The directory ID from meta.properties.
+  // The value of controller.quorum.voters. It applies only with kraft.version 0. Otherwise the voters that
+  // are recorded in the log apply.
   raft::VoterSet static_voters;
-  // What this node is reached at as a controller; if others are written in the log, the leader writes these.
+  // The controller endpoints of this node. If the log records different ones, the leader updates the log.
   std::vector<raft::VoterEndpoint> controller_endpoints;
-  // For quorums of several nodes; none of it is used by a quorum of one. All outlive the log.
+  // The fields `transport`, `random`, `cluster_id` and `bootstrap_servers` are only required if the quorum
+  // has more than one member.
   env::Transport* transport = nullptr;
   env::Random* random = nullptr;
   std::string cluster_id;
-  bool is_controller = true;  // process.roles: a broker alone only observes
-  bool auto_join = false;     // controller.quorum.auto.join.enable: a controller makes itself a voter
-  std::vector<env::Endpoint>
-      bootstrap_servers;  // controller.quorum.bootstrap.servers, or those of the voters
+  bool is_controller = true;  // False if process.roles is only "broker". Such a node is always an observer.
+  // The value of controller.quorum.auto.join.enable. If true, a controller adds itself to the voters.
+  bool auto_join = false;
+  // The value of controller.quorum.bootstrap.servers, or else the addresses of the static voters.
+  std::vector<env::Endpoint> bootstrap_servers;
   QuorumTimeouts timeouts;
   MetadataLogConfig config;
-  std::function<void(const Status&)> on_fatal;  // any thread; may be empty
+  // Called once, on any thread, when the log fails permanently. It may be empty.
+  std::function<void(const Status&)> on_fatal;
   MetadataLogMetrics metrics;
 };
 
-// Who leads the metadata quorum, as far as this node knows.
+// The leader of the metadata quorum, as far as this node knows.
 struct QuorumLeader {
-  NodeId id = kNoNode;  // kNoNode: nobody that is known
+  NodeId id = kNoNode;  // kNoNode if no leader is known.
   LeaderEpoch epoch{0};
-  std::vector<raft::VoterEndpoint> endpoints;  // where it is reached; empty if not known
+  std::vector<raft::VoterEndpoint> endpoints;  // Empty if the leader's endpoints are unknown.
   bool is_local = false;
 
   friend bool operator==(const QuorumLeader&, const QuorumLeader&) = default;
 };
 
-// Is told who leads, each change once, in order, on the log's executor, outside of every lane; the next call
-// waits for the end of the task. Of this node's own leadership once everything that was in the log before is
-// committed and published; its end is told at once.
+// A QuorumListener is notified of every leader change once and in order. The calls run on the log's executor,
+// outside of any lane, and each call starts after the task of the previous one has finished.
+//
+// When this node becomes the leader, the notification is delayed until all earlier records are committed and
+// published. The loss of the leadership is reported immediately.
 class QuorumListener {
  public:
   virtual ~QuorumListener() = default;
   virtual env::Task<void> OnLeaderChange(QuorumLeader leader) = 0;
 };
 
-// For DescribeQuorum (KIP-836, KIP-853) and metrics.
+// The state of the quorum, for DescribeQuorum (KIP-836, KIP-853) and for metrics.
 struct QuorumDescription {
   NodeId leader_id = kNoNode;
   LeaderEpoch leader_epoch{0};
   Offset high_watermark{-1};
   std::vector<raft::ReplicaProgress> voters;
   std::vector<raft::ReplicaProgress> observers;
-  raft::VoterSet voter_set;  // endpoints and directory ids
+  raft::VoterSet voter_set;  // The voters with their endpoints and directory IDs.
   Offset log_end_offset{0};
-  // From a write to its commit, over the last minute or so; NaN without writes.
+  // The time from append to commit over the last 30 to 60 seconds, or NaN if there were no writes.
   double commit_latency_avg_ms = std::numeric_limits<double>::quiet_NaN();
   double commit_latency_max_ms = std::numeric_limits<double>::quiet_NaN();
-  bool failed = false;  // the log accepts nothing any more
+  bool failed = false;  // True if the log has failed and accepts no more writes.
 };
 
-// What a decision sees.
+// The input of a Decide callback.
 struct WriteContext {
-  const MetadataImage& image;  // everything appended so far, committed or not
-  Offset next_offset;          // that the first record of this write will get
+  const MetadataImage& image;  // Includes all appended records, whether or not they are committed.
+  Offset next_offset;          // The offset that the first record of this write will get.
   LeaderEpoch epoch;
   int64_t now_ms;
 };
 
-// What a decision returns: the framed records of one batch, all or none of which become part of the log.
-// EncodeRecords (record_batches.h) makes it.
+// The framed records of one write. They form one batch, so either all or none of them become part of the log.
 using EncodedRecords = std::vector<std::string>;
+// Computes the records of a write from the current metadata. The callback runs inside the metadata lane.
 using Decide = absl::AnyInvocable<EncodedRecords(const WriteContext&)>;
 
 class MetadataLog {
  public:
-  // Reads everything that is stored: call it on an I/O thread. kNotFound if the directory isn't formatted,
-  // kDataLoss if what is stored is broken, kFailedPrecondition if neither voters nor bootstrap servers are
-  // known.
+  // Opens the log and reads the stored snapshot and records. This blocks, so call it on an I/O thread.
+  // Returns kDataLoss if the stored data is damaged, kFailedPrecondition if neither voters nor bootstrap
+  // servers are known, and kInvalidArgument if the quorum has other members but `options` has no transport.
   static StatusOr<std::unique_ptr<MetadataLog>> Open(MetadataLogOptions options);
   virtual ~MetadataLog() = default;
 
-  // Before Start. They outlive the log.
+  // These methods must be called before Start(). The publisher or listener must outlive the log.
   virtual void AddPublisher(MetadataPublisher* publisher) = 0;
   virtual void AddQuorumListener(QuorumListener* listener) = 0;
 
-  // Takes part in the quorum from here on, on the executor of the options. Once. The only voter leads when
-  // this returns, unless its disk is full: then it does as soon as there is room.
+  // Starts to take part in the quorum, on the executor in the options. It must be called at most once. If
+  // this node is the only voter, it is the leader when the call returns. If its disk is full, it becomes the
+  // leader later, as soon as there is space.
   virtual env::Task<Status> Start() = 0;
-  // Returns when a leader is known and all that was committed by then is published. kCancelled: stopped.
+  // Waits until a leader is known and all records that were committed at that time have been published.
+  // Returns kCancelled if the log is stopped, and kUnavailable if it has failed.
   virtual env::Task<Status> WaitUntilCaughtUp() = 0;
 
-  // Runs `decide` in the metadata lane. With no records it waits until what the decision saw is committed.
-  // Returns the end offset. kUnavailable when stopped, failed or not leader, or without room: then another
-  // voter leads soon, if there is one that can. Any executor; from outside of every lane.
+  // Runs `decide` in the metadata lane, appends the records that it returns, and waits until they are
+  // committed and published. If there are no records, it waits until the state that `decide` saw is
+  // committed. Returns the end offset of the log after the write.
+  //
+  // Returns kUnavailable if the log is stopped or has failed, if this node is not the leader, or if the disk
+  // is full. If the leadership is lost after the append, the records may still be committed. With a full
+  // disk, this node steps down if the other voters can elect a leader.
+  //
+  // It may be called on any executor, but not from inside a lane.
   virtual env::Task<StatusOr<Offset>> Write(Decide decide) = 0;
 
-  // Raises kraft.version (KIP-853), whose level is the log's own, and waits until that is committed.
-  // kFailedPrecondition: not every voter can do it, or is known to; kUnavailable as Write; kDeadlineExceeded:
-  // not now, or it may be yet. `validate_only`: nothing is changed.
+  // Raises kraft.version (KIP-853) to `level` and waits until the change is committed. Unlike other features,
+  // this level is stored in the log's control records. If `validate_only` is true, nothing is changed.
+  //
+  // Returns kFailedPrecondition if a voter does not support the level or has not reported its directory ID
+  // yet, and kUnavailable if this node is not the leader. Returns kDeadlineExceeded if another voter change
+  // is in progress, or if this change was not committed in time, in which case it may still be committed
+  // later.
   virtual env::Task<Status> RaiseKraftVersion(int16_t level, bool validate_only) = 0;
 
-  // Writes a snapshot of the committed image now. For tests, the command line and before an upgrade.
+  // Writes a snapshot of the committed image now, and returns its end offset and epoch. Returns kUnavailable
+  // if nothing is committed yet or another snapshot is being written.
   virtual env::Task<StatusOr<raft::OffsetAndEpoch>> TakeSnapshot() = 0;
 
-  // Refuses further writes, waits for those under way, closes the log cleanly. Idempotent.
+  // Rejects further writes, waits for those in progress, and closes the log cleanly. If the writes depend on
+  // other voters, the wait is bounded. Safe to call more than once.
   virtual env::Task<Status> Stop() = 0;
 
-  // What peers ask of this node.
+  // Returns the handler for requests from other members of the quorum. The log owns it.
   virtual QuorumApi* quorum_api() = 0;
 
-  // Any thread.
+  // The remaining methods may be called from any thread.
+  //
+  // Returns the holder of the newest committed image.
   virtual const MetadataCache& cache() const = 0;
-  // The last offset whose changes all publishers have taken over; -1: none. The cache may be ahead of it.
+  // Returns the last offset that all publishers have applied, or -1 if there is none. The image in cache()
+  // may be newer.
   virtual Offset applied_offset() const = 0;
   virtual QuorumDescription Describe() const = 0;
   virtual std::shared_ptr<const QuorumLeader> leader() const = 0;

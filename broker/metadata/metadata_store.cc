@@ -16,7 +16,7 @@ std::shared_ptr<const storage::LogConfig> LogConfigOf(const MetadataLogConfig& c
   auto log_config = std::make_shared<storage::LogConfig>();
   log_config->segment_bytes = static_cast<int32_t>(std::min<int64_t>(config.segment_bytes, INT32_MAX));
   log_config->segment_ms = config.segment_ms;
-  log_config->retention_bytes = -1;  // snapshots decide what may go
+  log_config->retention_bytes = -1;  // Segments are deleted only when a snapshot covers them.
   log_config->retention_ms = -1;
   log_config->max_message_bytes = INT32_MAX;
   log_config->flush_messages = 1;  // Every append is flushed, so a flush should not also sync the indexes.
@@ -52,7 +52,8 @@ Status MetadataStore::Open(const MetadataLogConfig& config, int64_t now_ms) {
 Status MetadataStore::FitToSnapshot() {
   const raft::OffsetAndEpoch latest = LatestSnapshot().value_or(raft::OffsetAndEpoch());
   const bool empty = log_->log_start_offset() == log_->log_end_offset();
-  // It was fetched or copied, and the log goes on behind it: what is there is older, or of another history.
+  // The snapshot was fetched or copied, and the log is older or has diverged from it. The log must restart at
+  // the end of the snapshot.
   if (log_->log_end_offset() < latest.offset || (!empty && log_->latest_epoch() < latest.epoch)) {
     DOHLE_RETURN_IF_ERROR(RestartBehindSnapshot());
   } else if (empty && !snapshots_.empty()) {
@@ -67,7 +68,7 @@ Status MetadataStore::FitToSnapshot() {
 raft::OffsetAndEpoch MetadataStore::End() const {
   const Offset end = log_->log_end_offset();
   const LeaderEpoch of_snapshot = snapshots_.empty() ? LeaderEpoch(0) : snapshots_.back().epoch;
-  // An epoch that has begun without records isn't that of the log's end.
+  // The newest epoch may have no records yet, so this looks up the epoch of the last record.
   const LeaderEpoch of_log = end > log_->log_start_offset() ? log_->EpochForOffset(end - 1) : kNoLeaderEpoch;
   return {end, std::max(of_log, of_snapshot)};
 }
@@ -78,7 +79,7 @@ std::optional<raft::OffsetAndEpoch> MetadataStore::LatestSnapshot() const {
 }
 
 std::optional<raft::OffsetAndEpoch> MetadataStore::EarliestSnapshot() const {
-  // Older ones may be there still, from before the log began anew behind one that was fetched.
+  // Snapshots from before the start of the log can still exist after a fetched snapshot has been installed.
   const Offset start = log_->log_start_offset();
   const auto found = std::find_if(snapshots_.begin(), snapshots_.end(),
                                   [start](const raft::OffsetAndEpoch& id) { return id.offset >= start; });
@@ -92,7 +93,7 @@ raft::OffsetAndEpoch MetadataStore::EndOffsetForEpoch(LeaderEpoch epoch) const {
   const Offset start = log_->log_start_offset();
   const storage::EpochEnd found = log_->EndOffsetForEpoch(epoch);
   if (found.end_offset > start) return {found.end_offset, found.epoch};
-  // Older than the log: all that is known of its beginning is what the snapshot there says.
+  // The epoch ended before the log starts. Only a snapshot at the start offset records the epoch there.
   const auto there = std::find_if(snapshots_.begin(), snapshots_.end(),
                                   [start](const raft::OffsetAndEpoch& id) { return id.offset == start; });
   return {start, there == snapshots_.end() ? LeaderEpoch(0) : there->epoch};
@@ -117,7 +118,7 @@ StatusOr<Offset> MetadataStore::Read(Offset from, Offset end, uint64_t max_bytes
   Offset next = from;
   kafka::BatchCursor cursor(bytes);
   while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
-    // The first one may begin before.
+    // The read can return a batch that ends before `from`.
     if (batch->last_offset() < next) continue;
     if (batch->base_offset() >= end) break;
     DOHLE_RETURN_IF_ERROR(sink(*batch));
@@ -150,7 +151,7 @@ Status MetadataStore::RestartBehindSnapshot() {
   const raft::OffsetAndEpoch& latest = snapshots_.back();
   const Status restarted = log_->TruncateFullyAndStartAt(latest.offset);
   const bool is_there = log_->log_start_offset() == latest.offset && log_->log_end_offset() == latest.offset;
-  // The next append makes the files that there was no room for.
+  // If there was no space for the new files, the next append creates them.
   if (!restarted.ok() && !(is_there && MayPass(restarted))) return restarted;
   return log_->AssignEpochStart(latest.epoch, latest.offset);
 }

@@ -1,7 +1,8 @@
-// MetadataStore: the directory `__cluster_metadata-0`: the log's batches, its snapshots, quorum-state. Knows
-// nothing of what metadata records mean.
+// MetadataStore manages the files in `__cluster_metadata-0`: the log segments, the snapshots and
+// quorum-state. It does not interpret metadata records.
 //
-// Of the metadata log's lane, which may stay with it while an I/O thread works. Failures as storage::Log's.
+// This class is not thread-safe. The caller must hold the lane of the metadata log, also while it waits for a
+// blocking method that runs on an I/O thread. Errors are reported as by storage::Log.
 #pragma once
 
 #include <functional>
@@ -21,8 +22,8 @@ namespace dohle::metadata {
 
 struct MetadataLogConfig;
 
-// Whether what failed may go well another time: a full disk may get room again, a read-only one be made
-// writable. What is stored isn't touched by it.
+// Returns whether `status` is a temporary disk error, which means that the disk is full or read-only. Such an
+// error leaves the stored data intact, and the operation may be retried.
 bool MayPass(const Status& status);
 
 class MetadataStore final : public raft::LogView {
@@ -30,42 +31,49 @@ class MetadataStore final : public raft::LogView {
   MetadataStore(env::FileSystem& file_system, std::string directory)
       : file_system_(file_system), directory_(std::move(directory)) {}
 
-  // Reads what is there, or begins it. I/O threads. kDataLoss if the snapshot that the log needs is missing.
+  // Opens the directory, and creates it if necessary. It must run on an I/O thread. Returns kDataLoss if no
+  // snapshot covers the records before the start of the log.
   Status Open(const MetadataLogConfig& config, int64_t now_ms);
 
   const std::string& directory() const { return directory_; }
   storage::Log& log() { return *log_; }
   Offset end_offset() const { return log_->log_end_offset(); }
+  // Returns whether the log has records that are not synced yet.
   bool unflushed() const { return log_->recovery_point() < log_->log_end_offset(); }
 
-  // raft::LogView
+  // These methods implement raft::LogView.
   raft::OffsetAndEpoch End() const override;
   Offset StartOffset() const override { return log_->log_start_offset(); }
   std::optional<raft::OffsetAndEpoch> LatestSnapshot() const override;
   std::optional<raft::OffsetAndEpoch> EarliestSnapshot() const override;
   raft::OffsetAndEpoch EndOffsetForEpoch(LeaderEpoch epoch) const override;
 
-  // Gives each batch that ends behind `from` and begins below `end` to `sink`, reading `max_bytes` or one
-  // batch at most. Returns where it came to.
+  // Passes each batch that overlaps the offsets [`from`, `end`) to `sink`. It reads at most `max_bytes`, but
+  // always at least one batch. Returns the offset after the last batch that it passed, or the error of
+  // `sink`.
   using Sink = std::function<Status(const kafka::RecordBatchView&)>;
   StatusOr<Offset> Read(Offset from, Offset end, uint64_t max_bytes, const Sink& sink);
-  // The stored bytes from `from` on, in whole batches but for the last.
+  // Returns the stored bytes of the batches from offset `from` up to `end`. The last batch may be incomplete
+  // because of `max_bytes`.
   StatusOr<std::string> ReadBytes(Offset from, Offset end, uint64_t max_bytes);
 
-  // Of the newest snapshot, if there is one.
+  // Reads the newest snapshot into `replay`. Does nothing if there is no snapshot.
   Status ReadLatestSnapshot(LogReplay* replay);
   bool HasSnapshot(const raft::OffsetAndEpoch& id) const;
   std::string SnapshotPath(const raft::OffsetAndEpoch& id) const;
-  // It has been written under its name.
+  // Registers the snapshot `id`, whose file must already have its final name. Does nothing unless `id` is
+  // newer than all known snapshots.
   void NoteSnapshot(const raft::OffsetAndEpoch& id);
-  // The log begins anew behind the newest snapshot, if need be without files until there is room for them.
-  // I/O threads.
+  // Discards all records and restarts the log at the end of the newest snapshot. If the disk is full, a later
+  // append creates the segment files. It must run on an I/O thread.
   Status RestartBehindSnapshot();
-  // Deletes old snapshots and what of the log is older than the next one; the newest stays. I/O threads.
+  // Deletes the snapshots that exceed the retention limits in `config`, and the log segments before the
+  // oldest remaining snapshot. The newest snapshot is always kept. `snapshots` must be sorted oldest first.
+  // This method blocks on the disk.
   Status DeleteOld(const std::vector<SnapshotFile>& snapshots, const MetadataLogConfig& config,
                    Offset high_watermark, int64_t now_ms);
 
-  // quorum-state. Both block.
+  // These methods read and write the file quorum-state. Both block on the disk.
   StatusOr<raft::ElectionState> ReadElection();
   Status WriteElection(const raft::ElectionState& state, int16_t kraft_version);
 
@@ -75,7 +83,7 @@ class MetadataStore final : public raft::LogView {
   env::FileSystem& file_system_;
   const std::string directory_;
   std::unique_ptr<storage::Log> log_;
-  std::vector<raft::OffsetAndEpoch> snapshots_;  // ascending
+  std::vector<raft::OffsetAndEpoch> snapshots_;  // Sorted in ascending order.
 };
 
 }  // namespace dohle::metadata

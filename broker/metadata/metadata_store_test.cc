@@ -9,8 +9,9 @@
 namespace dohle::metadata {
 namespace {
 
-// Its own snapshots of before are there still: whoever has just been given the fetched one goes on behind it.
-TEST(MetadataStoreTest, BehindAFetchedSnapshotOlderOnesSayNothing) {
+// The node's older snapshots still exist. They must not affect a follower that continues from the end of the
+// fetched snapshot.
+TEST(MetadataStoreTest, IgnoresSnapshotsOlderThanFetchedSnapshot) {
   env::SimWorld world(1);
   env::FileSystem& files = world.AddNode("node").env().file_system;
   ASSERT_TRUE(files.CreateDirectories("/data").ok());

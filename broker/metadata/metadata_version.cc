@@ -1,4 +1,4 @@
-// The levels of metadata.version (org.apache.kafka.server.common.MetadataVersion of 4.3.1).
+// The levels of metadata.version, as in org.apache.kafka.server.common.MetadataVersion of Kafka 4.3.1.
 #include <algorithm>
 #include <array>
 
@@ -9,7 +9,7 @@ namespace {
 
 struct Level {
   std::string_view name;
-  bool metadata_changed;  // records got a meaning that the level before doesn't know
+  bool metadata_changed;  // True if this level added record semantics that the previous level lacks.
 };
 
 constexpr std::array<Level, kLatestMetadataVersion - kMinMetadataVersion + 1> kLevels = {{
@@ -28,11 +28,11 @@ std::string_view MetadataVersionName(int16_t level) {
 }
 
 std::optional<int16_t> MetadataVersionByName(std::string_view name) {
-  // From the newest: a release stands for the last of its levels.
+  // The search starts at the newest level, because a release name stands for its last level.
   for (int16_t level = kLatestMetadataVersion; level >= kMinMetadataVersion; --level) {
     const std::string_view known = MetadataVersionName(level);
     if (known == name || known.substr(0, known.find('-')) == name) return level;
-    // "4.3.1"
+    // A patch release such as "4.3.1" matches too.
     const std::string_view release = known.substr(0, known.find('-'));
     if (name.starts_with(release) && name.size() > release.size() && name[release.size()] == '.')
       return level;
@@ -49,8 +49,9 @@ bool MetadataChangedBetween(int16_t to, int16_t from) {
 }
 
 const SupportedFeatures& BrokerSupportedFeatures() {
-  // What Apache Kafka 4.3.1 registers: a broker whose ranges don't hold what is finalized can't join, so a
-  // directory that Apache wrote would be refused with less. What isn't served is refused at its API.
+  // These are the ranges that Apache Kafka 4.3.1 registers. A broker cannot join a cluster whose finalized
+  // levels are outside its ranges, so narrower ranges would reject data that Apache Kafka wrote.
+  // Unimplemented features are rejected by their APIs instead.
   static const SupportedFeatures kSupported = {
       {std::string(kMetadataVersion), {kMinMetadataVersion, kLatestMetadataVersion}},
       {std::string(kKraftVersion), {0, 1}},

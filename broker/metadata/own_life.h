@@ -1,11 +1,13 @@
-// Whether the metadata speaks of this process yet, or still of the one before it.
+// OwnLife detects when the metadata contains the registration of this broker process, rather than that of an
+// earlier process with the same node ID.
 //
-// Metadata on a broker's disk may name it as leader: of an epoch in which another process led, which may
-// have had more than is left here. The registration ends that epoch (KIP-966). What is written before it
-// would stand beside other records of the same epoch at the same offsets, and no follower could tell them
-// apart. So until then this process leads nothing, whatever the metadata says.
+// After a restart, the metadata may still name this broker as the leader of a partition. That leader epoch
+// belongs to the previous process, which may have had records that did not survive on this disk. The new
+// registration ends the epoch (KIP-966). Records that were appended before then would reuse offsets within
+// the same epoch, and followers could not detect the divergence. This process therefore leads no partition
+// until its registration appears, even if the metadata names it as the leader.
 //
-// Pure; belongs to a metadata publisher.
+// This class performs no I/O and is not thread-safe. It is owned by a metadata publisher.
 #pragma once
 
 #include "broker/metadata/image.h"
@@ -15,14 +17,16 @@ namespace dohle::metadata {
 
 class OwnLife {
  public:
-  // `incarnation` is what this process registers under. Zero: it registers with nobody (tests), and counts
-  // from the start.
+  // `incarnation` is the ID with which this process registers. Tests that do not register pass zero, and the
+  // process then counts as registered from the start.
   OwnLife(NodeId node_id, const Uuid& incarnation)
       : node_id_(node_id), incarnation_(incarnation), begun_(incarnation.is_zero()) {}
 
-  // `image` is newer than those before. True for the first one that knows of this process.
+  // Returns true exactly once, for the first image that contains the registration of this process. Images
+  // must be passed in log order.
   bool Begins(const MetadataImage& image);
-  // Stays: whoever takes this broker's place in the metadata later is another process, and says so there.
+  // Returns whether the registration has been seen. The result stays true even if the registration is later
+  // removed or replaced by that of another process.
   bool begun() const { return begun_; }
 
  private:

@@ -17,7 +17,7 @@ MetadataImage Registered(const Uuid& incarnation) {
   return image;
 }
 
-TEST(OwnLifeTest, BeginsWithTheFirstImageThatKnowsOfIt) {
+TEST(OwnLifeTest, BeginsWithFirstImageThatContainsOwnRegistration) {
   OwnLife life(kSelf, kOurs);
   EXPECT_FALSE(life.Begins(MetadataImage()));
   EXPECT_FALSE(life.Begins(Registered(kBefore)));
@@ -29,7 +29,7 @@ TEST(OwnLifeTest, BeginsWithTheFirstImageThatKnowsOfIt) {
   EXPECT_TRUE(life.begun()) << "also where it is unregistered";
 }
 
-TEST(OwnLifeTest, WhoRegistersWithNobodyLivesFromTheStart) {
+TEST(OwnLifeTest, ZeroIncarnationCountsAsRegistered) {
   OwnLife life(kSelf, Uuid());
   EXPECT_TRUE(life.begun());
   EXPECT_FALSE(life.Begins(Registered(kBefore)));

@@ -1,13 +1,13 @@
-// PersistentMap: a hash map whose copies share what they have in common (a hash array mapped trie). A copy
-// costs one reference; a change copies the few nodes on its path, or nothing when this map is the only one
-// that holds them. So an image of the whole cluster can be copied for each change, and bulk changes run in
-// place.
+// PersistentMap is a hash map whose copies share their unchanged nodes (a hash array mapped trie). Copying a
+// map only increments a reference count. A modification copies the few nodes on its path, unless this map is
+// their only owner. The image of the whole cluster can therefore be copied for every change, while bulk
+// changes run in place.
 //
-// Values and iteration order depend on the content only, never on addresses: the same history gives the same
-// order in every run. Pointers and iterators stay valid as long as some map that holds the node lives and
-// isn't itself changed.
+// The iteration order depends only on the keys and on the sequence of operations, never on addresses, so it
+// is the same in every run. A pointer or an iterator stays valid as long as an unmodified map holds its node.
 //
-// A map is used by one thread at a time; copies of it may live on other threads.
+// A map may be modified by only one thread at a time. Its copies may be used on other threads without
+// locking.
 #pragma once
 
 #include <atomic>
@@ -37,7 +37,8 @@ struct PersistentHash {
   size_t operator()(StrongInt<Tag, Rep> value) const {
     return static_cast<size_t>(value.value());
   }
-  // A topic's are dense: neighbours share a leaf, which holds kLeafEntries, and so a leaf's cost.
+  // The partition indexes of a topic are dense. Dividing by the leaf capacity (kLeafEntries) puts neighbors
+  // into the same leaf, so that they share its overhead.
   size_t operator()(PartitionIndex index) const { return static_cast<uint32_t>(index.value()) / 8; }
 };
 
@@ -51,6 +52,7 @@ class PersistentMap {
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
 
+  // Returns the value of `key`, or null if the key is absent.
   template <typename Q>
   const V* Find(const Q& key) const {
     const Node* node = root_.get();
@@ -65,13 +67,14 @@ class PersistentMap {
     return Find(key) != nullptr;
   }
 
-  // Inserts or replaces.
+  // Inserts `value`, or replaces the existing value of `key`.
   void Set(K key, V value) {
     const size_t hash = PersistentHash()(key);
     V* place = Insert(root_, std::move(key), hash, 0);
     *place = std::move(value);
   }
-  // The value to be changed in place, null if absent. Valid until the next change or copy of the map.
+  // Returns a pointer through which the value of `key` can be modified, or null if the key is absent. The
+  // pointer is valid until the map is next modified or copied.
   template <typename Q>
   V* FindMutable(const Q& key) {
     if (Find(key) == nullptr) return nullptr;
@@ -82,6 +85,7 @@ class PersistentMap {
       link = node.ChildLink(hash);
     }
   }
+  // Removes `key`, and returns whether it was present.
   template <typename Q>
   bool Erase(const Q& key) {
     if (Find(key) == nullptr) return false;
@@ -93,10 +97,11 @@ class PersistentMap {
  private:
   static constexpr int kBits = 5;
   static constexpr size_t kLeafEntries = 8;
-  static constexpr int kMaxDepth = 12;  // 60 bits of hash; equal hashes share a leaf
+  static constexpr int kMaxDepth = 12;  // This depth uses 60 bits of the hash. Colliding keys share a leaf.
 
   struct Node;
-  // A counted reference. The count of one, read with acquire, means that nobody else can reach the node.
+  // A counted reference to a node. A count of one, loaded with acquire ordering, proves that no other map can
+  // reach the node.
   class Ref {
    public:
     Ref() = default;
@@ -133,8 +138,8 @@ class PersistentMap {
     std::atomic<uint32_t> references{1};
     bool leaf = true;
     uint32_t bitmap = 0;
-    std::vector<Ref> children;   // of a branch, one for each bit of the bitmap
-    std::vector<Entry> entries;  // of a leaf
+    std::vector<Ref> children;   // In a branch, there is one child for each bit that is set in `bitmap`.
+    std::vector<Entry> entries;  // Only a leaf has entries.
   };
 
   template <typename Q>
@@ -149,7 +154,7 @@ class PersistentMap {
     return *link.get();
   }
 
-  // `hash` is what is left of it at this depth.
+  // `hash` holds the bits of the hash that have not been consumed above this depth.
   V* Insert(Ref& link, K&& key, size_t hash, int depth) {
     if (link.get() == nullptr) link = Ref(new Node());
     Node& node = Own(link);
@@ -184,7 +189,7 @@ class PersistentMap {
           std::move(entry.second);
     }
   }
-  // The key is there. Empties go away, so that a map that shrank is small.
+  // `key` must be present. Empty nodes are freed, so that the map releases memory when it shrinks.
   template <typename Q>
   static void Remove(Ref& link, const Q& key, size_t hash) {
     Node& node = Own(link);

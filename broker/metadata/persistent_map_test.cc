@@ -16,7 +16,7 @@ std::map<K, V> Content(const PersistentMap<K, V>& map) {
   return content;
 }
 
-TEST(PersistentMap, ACopyKeepsWhatItHad) {
+TEST(PersistentMap, CopyIsUnaffectedByLaterChanges) {
   PersistentMap<std::string, int> map;
   for (int i = 0; i < 5000; ++i) map.Set("topic-" + std::to_string(i), i);
   const PersistentMap<std::string, int> before = map;

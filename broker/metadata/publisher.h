@@ -1,4 +1,4 @@
-// How committed metadata reaches the rest of the broker.
+// The interfaces through which committed metadata reaches the rest of the broker.
 #pragma once
 
 #include <memory>
@@ -10,7 +10,8 @@
 
 namespace dohle::metadata {
 
-// The newest of an immutable value, for everybody. Any thread; a short lock and one reference count.
+// Holds the latest version of an immutable value. This class is thread-safe. A read takes a short lock and
+// increments one reference count.
 template <typename T>
 class Published {
  public:
@@ -32,18 +33,20 @@ class Published {
 
 using MetadataCache = Published<MetadataImage>;
 
-// Called with each committed update, one after the other in commit order, on the metadata log's executor,
-// outside of every lane; the next publisher and the next update wait for the end of the task. Whoever asked
-// for the change is answered after all publishers are done; so a publisher never awaits a write to the
-// metadata log (it may Spawn one). The first update after a start has `changes.everything` and the empty
-// image as `before`.
+// A MetadataPublisher receives the committed metadata updates one at a time, in commit order. It is called on
+// the executor of the metadata log, outside of any lane. The next publisher and the next update wait until
+// its task has finished. The first update after a start has `changes.everything` set, and its `before` is the
+// empty image.
+//
+// A write to the metadata log completes only after all publishers have finished. A publisher must therefore
+// never await such a write, because that would deadlock. It may start one with Spawn().
 class MetadataPublisher {
  public:
   virtual ~MetadataPublisher() = default;
   virtual std::string_view name() const = 0;
-  // `update` outlives the task.
+  // Applies `update`, which outlives the returned task.
   virtual env::Task<void> Publish(const MetadataUpdate& update) = 0;
-  // After all publishers are done, and MetadataLog::applied_offset says so.
+  // Called after all publishers have processed an update and MetadataLog::applied_offset() has advanced.
   virtual void OnApplied() {}
 };
 

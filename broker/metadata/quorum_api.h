@@ -1,7 +1,9 @@
-// The quorum's side of this node as its peers see it: requests of other voters, observers and administrators
-// (KIP-595, KIP-630, KIP-853). Kafka's messages in and out; errors are in the answers.
+// QuorumApi handles the requests that other voters, observers and administrators send to this member of the
+// metadata quorum (KIP-595, KIP-630, KIP-853). The methods take and return Kafka protocol messages, and they
+// report errors in the response.
 //
-// Any executor, from outside of every lane. A request must outlive the call.
+// The methods may be called on any executor, but not from inside a lane. The request must outlive the
+// returned task.
 #pragma once
 
 #include "lib/env/task.h"
@@ -28,7 +30,8 @@ struct VoteResponse;
 
 namespace dohle::metadata {
 
-// `version` is that of the request: fields that it lacks are defaults, answers carry what it can hold.
+// `version` is the API version of the request. Fields that this version lacks have their default values, and
+// the response contains only what this version can represent.
 class QuorumApi {
  public:
   virtual ~QuorumApi() = default;
@@ -38,7 +41,8 @@ class QuorumApi {
       const kafka::BeginQuorumEpochRequest& request, int16_t version) = 0;
   virtual env::Task<kafka::EndQuorumEpochResponse> EndQuorumEpoch(const kafka::EndQuorumEpochRequest& request,
                                                                   int16_t version) = 0;
-  // Of `__cluster_metadata`-0 only. Waits up to max_wait_ms for records, or for others to be committed.
+  // Serves only partition 0 of `__cluster_metadata`. Waits up to `max_wait_ms` for new records or for a
+  // higher high watermark.
   virtual env::Task<kafka::FetchResponse> Fetch(const kafka::FetchRequest& request, int16_t version) = 0;
   virtual env::Task<kafka::FetchSnapshotResponse> FetchSnapshot(const kafka::FetchSnapshotRequest& request,
                                                                 int16_t version) = 0;

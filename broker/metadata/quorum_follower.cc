@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::string_view kModule = "metadata";
 constexpr int32_t kSnapshotPieceBytes = 1 << 20;    // controller.quorum.fetch.snapshot.max.bytes
-constexpr int16_t kFirstVersionWithoutWaiting = 1;  // of AddRaftVoter (KIP-1186)
+constexpr int16_t kFirstVersionWithoutWaiting = 1;  // A version of AddRaftVoter (KIP-1186).
 // A snapshot is verified in memory. This size is enough for several million partitions.
 constexpr int64_t kMaxSnapshotBytes = int64_t{1} << 30;
 
@@ -36,7 +36,7 @@ env::Task<void> Exchange(QuorumPeers* peers, env::Endpoint to, AnyRequest reques
 
 }  // namespace
 
-// A snapshot on its way.
+// The state of a snapshot download.
 struct QuorumFollower::Download {
   raft::OffsetAndEpoch id;
   std::string path;
@@ -72,8 +72,9 @@ env::Task<void> QuorumFollower::Run(env::RunningTasks::Hold) {
   }
 }
 
-// A controller that observes may become a voter, and counts by what it has fetched until then. A broker alone
-// loses nothing that the voters don't have; as with Kafka the system writes its log when it likes.
+// A controller that is an observer may become a voter, and its earlier fetch offsets then count towards
+// commits. A node that is only a broker can fetch lost records again, so it leaves the writeback to the
+// operating system, as Apache Kafka does.
 bool QuorumFollower::Acknowledges() const {
   const bool may_vote = member_.options().is_controller || member_.raft().is_voter();
   return may_vote && !member_.raft().is_leader();
@@ -96,7 +97,7 @@ std::optional<QuorumFollower::Plan> QuorumFollower::MakePlan() {
   return plan;
 }
 
-// The servers of the configuration and the other voters in turn: either may be out of date.
+// Rotates through the configured servers and the other voters, because either list may be out of date.
 std::optional<env::Endpoint> QuorumFollower::NextBootstrapServer(NodeId* id) {
   const std::vector<env::Endpoint>& servers = member_.options().bootstrap_servers;
   const std::vector<raft::Voter>& voters = member_.raft().voters().voters;
@@ -157,7 +158,8 @@ env::Task<StatusOr<RawResponse>> QuorumFollower::CallRaw(const Plan& plan, AnyRe
 }
 
 env::Task<bool> QuorumFollower::Fetch(const Plan& plan) {
-  // The leader looks for those that it hasn't heard for half of the fetch time-out.
+  // The wait is below half of the fetch timeout, because the leader contacts voters that have been silent for
+  // that long.
   const QuorumTimeouts& timeouts = member_.options().timeouts;
   FetchLimits limits;
   limits.max_wait_ms =
@@ -202,8 +204,8 @@ env::Task<void> QuorumFollower::TellFailure(const Plan& plan, Status status) {
     if (ended()) co_return;
     (void)co_await member_.Perform(member_.Step(raft::RequestFailed{plan.from}));
   }
-  // A connection that breaks is the first sign of a process that has ended; that nobody listens is the
-  // second.
+  // A broken connection suggests that the peer's process has ended. A refused new connection confirms it, so
+  // that an election can start without waiting for the fetch timeout.
   bool gone = absl::IsUnavailable(status);
   if (absl::IsAborted(status)) gone = co_await member_.peers()->Refuses(plan.endpoint, Traffic::kFetch);
   if (!gone || plan.from == kNoNode) co_return;
@@ -236,7 +238,7 @@ env::Task<void> QuorumFollower::AskForChange(const Plan& plan) {
     case Kind::kAdd: {
       what = "add this node to the voters";
       kafka::AddRaftVoterRequest request = AdditionToWire(voter, member_.names());
-      // It can't wait until it is committed, as the commit may have to wait for its next fetch.
+      // The response must not wait for the commit, because the commit may depend on this node's next fetch.
       kafka::VersionRange versions = kafka::AddRaftVoterRequest::kVersions;
       versions.min = kFirstVersionWithoutWaiting;
       error = co_await Ask<kafka::AddRaftVoterResponse>(plan, std::move(request), versions);
@@ -249,10 +251,10 @@ env::Task<void> QuorumFollower::AskForChange(const Plan& plan) {
       break;
     }
   }
-  if (!error) co_return;  // the next fetch will tell what is the matter
+  if (!error) co_return;  // The next fetch will reveal the cause.
   const bool done = *error == ErrorCode::kNone;
   const bool is_static = member_.KraftVersion() < 1;
-  // Leaders before Kafka 4.1 can't make use of what static voters tell.
+  // Leaders before Kafka 4.1 reject updates from static voters, so a retry would be pointless.
   if (plan.change->kind == Kind::kUpdate &&
       (done || (is_static && *error == ErrorCode::kUnsupportedVersion))) {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
@@ -266,7 +268,7 @@ env::Task<void> QuorumFollower::AskForChange(const Plan& plan) {
   }
 }
 
-// ---- snapshots
+// ---- Snapshots
 
 env::Task<bool> QuorumFollower::FetchSnapshot(const Plan& plan, raft::OffsetAndEpoch id) {
   log::Info(kModule, "fetches the snapshot of the metadata up to offset {}", id.offset.value());
@@ -283,7 +285,8 @@ env::Task<bool> QuorumFollower::FetchSnapshot(const Plan& plan, raft::OffsetAndE
   if (absl::IsCancelled(status)) co_return true;
   log::Warning(kModule, "the snapshot of the metadata can't be fetched: {}", Message(status));
   if (absl::IsFailedPrecondition(status)) {
-    // Nothing was said of the leader: the next fetch will tell. A disk may be full for long.
+    // This error does not mean that the leader is down. The pause is longer than the usual backoff, because a
+    // disk can stay full for a long time.
     const int64_t pause_ms = member_.options().timeouts.fetch_timeout_ms / 4;
     co_await member_.fetch_bell().WaitFor(absl::Milliseconds(pause_ms));
   } else {
@@ -369,8 +372,8 @@ env::Task<void> QuorumFollower::StayInTouch(Plan plan, raft::OffsetAndEpoch snap
     if (absl::IsCancelled(answer.status())) co_return;
     std::optional<raft::FetchResponse> response;
     if (answer.ok()) response = FromWire(answer->message, member_.names());
-    if (!response) continue;  // the machine knows how long it may be silent
-    // Whether it still has the snapshot matters to the next piece only.
+    if (!response) continue;  // The state machine's fetch timeout handles a silent leader.
+    // This request only proves that the leader is alive. A deleted snapshot is noticed with the next chunk.
     const bool there = response->error != raft::RaftError::kSnapshotNotFound;
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
     if (!Holds(plan)) co_return;
@@ -398,7 +401,7 @@ env::Task<Status> QuorumFollower::Install(const Plan& plan, Download* download) 
     return file_system->Rename(download->path, store.SnapshotPath(download->id));
   };
   status = co_await env::RunBlocking<Status>(*member_.options().blocking_pool, std::move(name));
-  // The log is as it was: the snapshot is fetched again.
+  // The log is unchanged, so the snapshot can simply be fetched again.
   if (MayPass(status)) co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(status));
   absl::AnyInvocable<Status()> take = [file_system, download, &store]() -> Status {
     DOHLE_RETURN_IF_ERROR(file_system->SyncDirectory(store.directory()));

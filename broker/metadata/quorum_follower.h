@@ -1,8 +1,9 @@
-// QuorumFollower: fetches the metadata log from whoever leads (KIP-595), or asks around who that is: the loop
-// of voters that follow and of observers. Stands still while this node leads or elects.
+// QuorumFollower is the fetch loop of followers and observers (KIP-595). It fetches the metadata log and its
+// snapshots from the leader. If no leader is known, it fetches from the bootstrap servers to discover one.
+// The loop is idle while this node is the leader or runs an election.
 //
-// A controller has records on the disk before the next fetch, since its offset acknowledges them. On the
-// log's executor.
+// A fetch offset acknowledges all earlier records, so a controller syncs its log before each fetch. This
+// class must be used on the log's executor.
 #pragma once
 
 #include <memory>
@@ -17,13 +18,14 @@ namespace dohle::metadata {
 
 class QuorumFollower {
  public:
+  // `member` must outlive this object.
   explicit QuorumFollower(QuorumMember& member) : member_(member) {}
 
-  // Until the member stops or fails.
+  // Runs the loop until the member stops or fails.
   env::Task<void> Run(env::RunningTasks::Hold);
 
  private:
-  // What was to be fetched, from whom.
+  // Describes the next fetch: its destination, and the local state on which it is based.
   struct Plan {
     raft::Raft::FetchTarget target;
     NodeId from = kNoNode;
@@ -31,25 +33,30 @@ class QuorumFollower {
     raft::FetchRequest request;
     Offset high_watermark;
     raft::OffsetAndEpoch log_end;
-    std::optional<raft::Raft::OwnChange> change;  // to be asked of the leader first
+    // A voter change to request from the leader before the fetch.
+    std::optional<raft::Raft::OwnChange> change;
   };
   struct Download;
 
   bool ended() const { return member_.stopping() || member_.failed(); }
+  // Returns whether this node's fetch offset can count towards a commit, so that its log must be synced
+  // first.
   bool Acknowledges() const;
   std::optional<Plan> MakePlan();
   std::optional<env::Endpoint> NextBootstrapServer(NodeId* id);
-  // Whether the plan is still what should be done.
+  // Returns whether `plan` is still valid: the member runs, and the fetch target and the log end are
+  // unchanged.
   bool Holds(const Plan& plan);
 
   env::Task<Status> Flush();
-  // Whether to go on at once.
+  // Sends one fetch and processes its response. Returns true if the next fetch may follow without a backoff.
   env::Task<bool> Fetch(const Plan& plan);
   env::Task<bool> TakeAnswer(const Plan& plan, const kafka::FetchResponse& message);
   env::Task<void> TellFailure(const Plan& plan, Status status);
-  // Asks for the plan's change. Whatever comes of it, the machine asks again as long as it must.
+  // Requests `plan.change` from the leader. If that fails, the Raft state machine requests the change again.
   env::Task<void> AskForChange(const Plan& plan);
-  // Nothing: no answer, or the plan no longer holds.
+  // Sends `request` and returns the error code of the response. Returns nullopt if there is no response or if
+  // the plan is no longer valid.
   template <typename Response, typename Request>
   env::Task<std::optional<kafka::ErrorCode>> Ask(const Plan& plan, Request request,
                                                  kafka::VersionRange versions);
@@ -58,14 +65,15 @@ class QuorumFollower {
   env::Task<StatusOr<std::string>> TakePiece(const Plan& plan, const kafka::FetchSnapshotResponse& message,
                                              Download* download);
   env::Task<Status> Install(const Plan& plan, Download* download);
-  // Runs `work` on an I/O thread. However long that takes, the leader hears of this node, and this node of
-  // it: a leader that is taken for lost would be followed anew, and the snapshot fetched again.
+  // Runs `work` on an I/O thread, and sends small FetchSnapshot requests to the leader in the meantime.
+  // Without them, a slow disk could let the fetch timeout expire, and the download would start again.
   env::Task<Status> RunInTouch(const Plan& plan, raft::OffsetAndEpoch snapshot,
                                absl::AnyInvocable<Status()> work);
   env::Task<void> StayInTouch(Plan plan, raft::OffsetAndEpoch snapshot, std::shared_ptr<env::StopSignal> done,
                               env::RunningTasks::Hold);
 
-  // Sends and waits; kCancelled if meanwhile the plan no longer holds.
+  // Sends `request` and waits for the response. Returns kCancelled if the plan becomes invalid in the
+  // meantime.
   template <typename Response, typename Request>
   env::Task<StatusOr<kafka::client::Answer<Response>>> Call(
       const Plan& plan, Request request, kafka::VersionRange versions = Request::kVersions) {

@@ -57,7 +57,7 @@ std::optional<Offset> QuorumMember::CommittedInLane() const {
     if (!told_ || told_->leader != raft_->leader_id() || told_->epoch != raft_->epoch()) return std::nullopt;
     return told_->committed;
   }
-  // Before it has committed anything of its own epoch a leader doesn't know.
+  // A new leader does not know the high watermark until it has committed a record of its own epoch.
   if (raft_->high_watermark() <= raft_->epoch_start_offset()) return std::nullopt;
   return raft_->high_watermark();
 }
@@ -74,7 +74,8 @@ Status QuorumMember::MakeRaft() {
   config.log = &store_;
   DOHLE_ASSIGN_OR_RETURN(config.persisted, store_.ReadElection());
   const raft::OffsetAndEpoch end = store_.End();
-  // It was followed while there was no room to say so. There was no vote in it, which is always stored first.
+  // The node followed a newer epoch while the disk had no space for quorum-state. It cannot have voted in
+  // that epoch, because a vote is always stored first.
   if (config.persisted.epoch < end.epoch) config.persisted = {end.epoch, kNoNode, std::nullopt};
   if (config.persisted.epoch == raft::kLastEpoch) {
     log::Error(
@@ -85,7 +86,7 @@ Status QuorumMember::MakeRaft() {
         end.epoch.value(), store_.directory());
   }
   const ControlState& control = control_.Latest();
-  // Without a record of them in the log itself the leader has to write the voters there.
+  // If the voters are only in the initial snapshot, the first leader must write them to the log.
   config.voters_in_log = control.kraft_version == 0 || end.offset > Offset(0);
   config.voters = EffectiveVoters();
   config.kraft_version = KraftVersion();
@@ -104,7 +105,7 @@ Status QuorumMember::MakeRaft() {
 }
 
 int16_t QuorumMember::KraftVersion() const {
-  // Without configured voters the quorum is a dynamic one, even if that has yet to be learned from the log.
+  // A quorum without static voters is dynamic, even if this node has not fetched its KRaftVersion record.
   const bool dynamic = options_.static_voters.voters.empty();
   const int16_t level = control_.Latest().kraft_version;
   return dynamic ? std::max<int16_t>(1, level) : level;
@@ -123,7 +124,7 @@ raft::VotersChanged QuorumMember::VotersSince(Offset offset) const {
   return {EffectiveVoters(), offset, KraftVersion()};
 }
 
-// ---- effects
+// ---- Effects
 
 env::Task<Status> QuorumMember::Start() { return Perform(Step(raft::Started{})); }
 
@@ -138,14 +139,14 @@ env::Task<Status> QuorumMember::Perform(raft::Effects effects, Fetched* fetched)
     const raft::Effect effect = std::move(effects[i]);
     const auto* vote = std::get_if<raft::SendVote>(&effect);
     if (const auto* persist = std::get_if<raft::PersistElection>(&effect)) {
-      // A state that is followed by another at once need not reach the disk: nothing happens in between.
+      // A state that is superseded by the next effect need not be stored, because nothing happens in between.
       if (i + 1 < effects.size() && std::holds_alternative<raft::PersistElection>(effects[i + 1])) continue;
       unstored_ = persist->state;
       stored = co_await StoreElection();
     } else if (const auto* cut = std::get_if<raft::TruncateTo>(&effect)) {
       status = co_await Truncate(cut->offset, fetched, &effects);
     } else if (vote != nullptr && !vote->request.pre_vote && unstored_) {
-      // Who asks for votes has given itself its own.
+      // A candidate has voted for itself, and it must store that vote before it asks for others.
       if (stored) stored = co_await StoreElection();
       if (stored) {
         SpawnAsk(*vote);
@@ -174,7 +175,7 @@ env::Task<bool> QuorumMember::StoreElection() {
     co_return true;
   }
   if (MayPass(written)) {
-    TellNoRoom(written);  // leaders are followed without it
+    TellNoRoom(written);  // The node can follow a leader without storing the state.
   } else {
     Fail(written);
   }
@@ -196,7 +197,7 @@ Status QuorumMember::PerformAtOnce(const raft::Effect& effect, Fetched* fetched,
     log::Info(kModule, "the metadata quorum is led by {} in epoch {}", changed->leader.value(),
               changed->epoch.value());
     raft::KnownLeader known = LeaderInLane();
-    // The machine may have gone on already.
+    // The state machine may already have moved on to a later leader or epoch.
     if (known.id != changed->leader || known.epoch != changed->epoch)
       known = {changed->leader, changed->epoch, {}};
     handler_.OnLeaderChange(std::move(known), std::exchange(leading_, false));
@@ -206,7 +207,7 @@ Status QuorumMember::PerformAtOnce(const raft::Effect& effect, Fetched* fetched,
   } else if (const auto* voters = std::get_if<raft::AppendVoters>(&effect)) {
     const Status appended = AppendVotersBatch(*voters, more);
     if (!MayPass(appended)) return appended;
-    TellNoRoom(appended);  // the change isn't committed in time
+    TellNoRoom(appended);  // The voter change will time out.
   } else if (std::holds_alternative<raft::AdvanceHighWatermark>(effect)) {
     handler_.OnHighWatermark();
     WakeFetchers();
@@ -250,7 +251,7 @@ ControlState QuorumMember::WithStaticVoters(ControlState state) const {
   return state;
 }
 
-// ---- those who fetch from here
+// ---- Waiting fetches
 
 QuorumMember::Wake QuorumMember::AwaitInLane(const Awaited& awaited) {
   auto wake = std::make_shared<env::OneShot<bool>>();
@@ -277,7 +278,7 @@ QuorumMember::VoterChange QuorumMember::AwaitVoterChangeInLane() {
   return voter_change_;
 }
 
-// ---- time
+// ---- Timers
 
 void QuorumMember::StartTimers() { env::Spawn(*options_.executor, KeepTime(tasks_.Take())); }
 
@@ -293,7 +294,7 @@ env::Task<void> QuorumMember::KeepTime(Hold) {
       }
       (void)co_await StoreElection();
       timer_due_ms_ = raft_->deadline_ms();
-      // At least one: whatever the machine says, this thread has others to serve.
+      // The wait is at least 1 ms, so that an expired deadline cannot starve the other tasks on this thread.
       wait_ms = timer_due_ms_ == INT64_MAX ? kLongestTimerMs
                                            : std::clamp<int64_t>(timer_due_ms_ - NowMs(), 1, kLongestTimerMs);
     }
@@ -301,7 +302,7 @@ env::Task<void> QuorumMember::KeepTime(Hold) {
   }
 }
 
-// ---- requests
+// ---- Requests
 
 template <typename Send>
 void QuorumMember::SpawnAsk(const Send& send) {
@@ -356,12 +357,12 @@ env::Task<void> QuorumMember::Answered(NodeId from, std::optional<raft::Input> i
   const env::LaneGuard in_lane = co_await lane_.Enter();
   if (stopping_ || failed_) co_return;
   raft::Effects effects = Step(input ? *std::move(input) : raft::Input(raft::RequestFailed{from}));
-  // Nobody listens there.
+  // kUnavailable means that nothing listens at the peer's address.
   if (absl::IsUnavailable(status)) Append(Step(raft::PeerGone{from}), &effects);
   (void)co_await Perform(std::move(effects));
 }
 
-// ---- the end
+// ---- Stopping
 
 env::Task<void> QuorumMember::Stop() {
   Wake handed_over;

@@ -1,9 +1,9 @@
-// QuorumMember: this node as a member of the metadata quorum, voter or observer. Holds the log and the state
-// machine together: performs the machine's effects, keeps its timers, sends its requests. What metadata
-// records mean is for the handler.
+// QuorumMember connects the Raft state machine (raft::Raft) to the disk, the network and the clock, for a
+// voter or an observer. It executes the state machine's effects, runs its timers and sends its requests. A
+// QuorumHandler interprets the metadata records.
 //
-// All state belongs to lane(); what is called `InLane` here is called inside of it, the rest from outside.
-// Requests and timers run on the log's executor.
+// All state is guarded by lane(). Methods whose names end in `InLane`, and those in the section marked below,
+// must be called inside that lane. Requests and timers run on the log's executor.
 #pragma once
 
 #include <algorithm>
@@ -26,33 +26,39 @@
 
 namespace dohle::metadata {
 
-// Called inside the lane.
+// Receives the events of a QuorumMember. All methods are called inside the member's lane.
 class QuorumHandler {
  public:
   virtual ~QuorumHandler() = default;
-  // This node leads, and the log ends with the record that says so.
+  // Called when this node has become the leader and has appended its LeaderChange record. The handler adds
+  // the effects of any records that it appends to `effects`.
   virtual Status OnBecomeLeader(raft::Effects* effects) = 0;
-  // Not this node leads, but `leader`, or nobody that is known. `led`: it was this node until now.
+  // Called when another node is the leader, or when no leader is known. `led` is true if this node was the
+  // leader until now.
   virtual void OnLeaderChange(raft::KnownLeader leader, bool led) = 0;
+  // Called when the high watermark has advanced.
   virtual void OnHighWatermark() = 0;
-  // The leader appended a control batch of its own accord.
+  // Called when this node, as the leader, has appended a control batch that changes the voters.
   virtual void OnControlAppended() = 0;
-  // The log begins anew behind the snapshot that `replay` has read.
+  // Called when the log has been restarted at the end of a fetched snapshot. `replay` holds the snapshot's
+  // state.
   virtual void OnSnapshotFetched(LogReplay replay) = 0;
-  // Something of what the quorum's description says may be otherwise.
+  // Called after every step of the state machine, because the QuorumDescription may have changed.
   virtual void OnStepped() = 0;
+  // Called once when the member fails permanently.
   virtual void OnFailure(const Status& status) = 0;
 };
 
-// Of the fetch that is being answered, for Perform.
+// Passes the records of a Fetch response to Perform(), and returns the outcome to the caller.
 struct Fetched {
   std::string_view records;
-  std::optional<raft::OffsetAndEpoch> snapshot;  // out: to be fetched first
-  bool malformed = false;                        // out: the log couldn't take it over
+  std::optional<raft::OffsetAndEpoch> snapshot;  // Output: a snapshot that must be fetched first.
+  bool malformed = false;  // Output: true if the log could not be appended to or truncated.
 };
 
 class QuorumMember {
  public:
+  // `options` and `handler` must outlive this object.
   QuorumMember(const MetadataLogOptions& options, QuorumHandler& handler);
   ~QuorumMember();
 
@@ -64,76 +70,91 @@ class QuorumMember {
   raft::Raft& raft() { return *raft_; }
   const QuorumNames& names() const { return names_; }
   const MetadataLogOptions& options() const { return options_; }
+  // Returns null if the options have no transport.
   QuorumPeers* peers() { return peers_.get(); }
   raft::ReplicaKey local() const { return {options_.node_id, options_.directory_id}; }
-  int64_t NowMs() const { return options_.clock->Now().nanoseconds() / 1'000'000; }  // monotonic
-  // The controllers' address of that voter.
+  // Returns the time on the monotonic clock.
+  int64_t NowMs() const { return options_.clock->Now().nanoseconds() / 1'000'000; }
+  // Returns the address of the controller listener among a voter's `endpoints`. It falls back to the first
+  // endpoint, and returns nullopt if there is none.
   std::optional<env::Endpoint> EndpointOf(const std::vector<raft::VoterEndpoint>& endpoints) const;
   raft::KnownLeader LeaderInLane() const;
-  // What the present leader says is committed; it may be more than this node has.
+  // Returns the high watermark of the current leader, or nullopt if it is unknown. It may be beyond the end
+  // of the local log.
   std::optional<Offset> CommittedInLane() const;
-  // Before the machine is told of the answer.
+  // Remembers the leader's high watermark. Call it before `response` is passed to the state machine.
   void NoteCommittedInLane(const raft::FetchResponse& response);
 
-  // Once the log is open and `control()` says what is in it.
+  // Creates the state machine. The store must be open, and control() must reflect the contents of the log.
   Status MakeRaft();
 
-  // ---- inside the lane
+  // ---- Methods that must be called inside the lane
   env::Task<Status> Start();
-  // Performs them in order. Not OK: the disk failed, and the handler knows. For want of room nothing fails:
-  // what needs the disk is left undone, and the machine comes back to it.
+  // Executes `effects` in order. Returns an error if the member has failed, and the handler has then already
+  // been notified. A full disk is not an error: effects that need the disk are skipped, and the state machine
+  // retries them later.
   env::Task<Status> Perform(raft::Effects effects, Fetched* fetched = nullptr);
-  // Whether `quorum-state` says what this node knows, which may need another try. A vote must not leave it
-  // before: it might give the same one to somebody else after a restart.
+  // Writes the election state to `quorum-state` if the file is out of date, and returns whether the file is
+  // now current. A vote must not be sent before it is stored, because the node could otherwise vote for
+  // another candidate in the same epoch after a restart.
   env::Task<bool> StoreElection();
-  // Of the leader. `batch` has place for offset and epoch. `idle`: it says only that there is a leader.
+  // Appends the encoded `batch` as the leader, which fills in its offset and epoch. Adds the resulting
+  // effects to `effects`, and returns the number of bytes appended. `idle` is true for a batch that contains
+  // only a NoOp record.
   StatusOr<uint64_t> AppendAsLeader(std::string batch, raft::Effects* effects, bool idle = false);
-  // Whether who fetches is to hear at once that `high_watermark` is committed, and not only `told`
-  // (KIP-1166). That an idle batch is can wait for the next one.
+  // Returns whether a fetcher that knows the high watermark `told` must be informed of `high_watermark`
+  // immediately (KIP-1166). If only NoOp batches were committed, the next response reports them.
   bool IsNews(Offset high_watermark, Offset told) const {
     return std::min(high_watermark, idle_from_) > told;
   }
-  // The log has begun anew behind the snapshot that `replay` has read.
+  // Resets the control state and the state machine after the log has been restarted at the end of a snapshot.
+  // `replay` holds the snapshot's state.
   env::Task<Status> RestartBehind(LogReplay replay);
   // Lets this node take part in elections again if a repair has restored all committed records. The log of a
   // controller must be synced.
   env::Task<void> FinishRepairIfCaughtUp();
   // Records how much of the log is committed and synced, so that the next start can recognize damage.
   env::Task<void> RecordCommittedOffset();
-  // The level that counts here, committed or not.
+  // Returns the kraft.version that is in effect on this node, whether or not it is committed.
   int16_t KraftVersion() const;
-  // What a log or snapshot without voters means: those of the configuration.
+  // Returns `state`, with the configured static voters filled in if its kraft.version is 0.
   ControlState WithStaticVoters(ControlState state) const;
   raft::Effects Step(const raft::Input& input) { return raft_->Step(input, NowMs()); }
   bool failed() const { return failed_; }
   bool stopping() const { return stopping_; }
+  // Marks the member as permanently failed and notifies the handler.
   void Fail(const Status& status);
-  // Something wasn't written for want of room: the operator hears of it now and then.
+  // Logs that a write failed because the disk is full or read-only. The message is rate-limited.
   void TellNoRoom(const Status& status);
-  // Whoever waits for records or a newer high watermark asks again.
+  // Wakes the waiting fetches that can now be answered.
   void WakeFetchers();
 
-  // ---- waiting, outside of the lane
-  // A fetch that could only say «nothing new»: returns when it may be otherwise.
+  // ---- Long polling and lifecycle
+  //
+  // The state that a waiting fetch already knows. The fetch is woken when either offset is exceeded.
   struct Awaited {
-    Offset log_end;         // there is more than that
-    Offset high_watermark;  // a higher one is known
+    Offset log_end;
+    Offset high_watermark;
   };
   using Wake = std::shared_ptr<env::OneShot<bool>>;
+  // Registers a waiting fetch. The caller waits on the result after it has left the lane.
   Wake AwaitInLane(const Awaited& awaited);
 
-  // Keeps the quorum's time until Stop.
+  // Starts the task that delivers timeouts to the state machine until Stop() is called.
   void StartTimers();
-  // Hands over if this node leads, and ends everything that runs. Bounded in time.
+  // Resigns if this node leads a quorum of several voters, and signals all background tasks to end. It waits
+  // only briefly for the other voters. It must be called outside the lane.
   env::Task<void> Stop();
 
-  // ---- for the fetch loop
+  // ---- Methods for the fetch loop
   env::Doorbell& fetch_bell() { return fetch_bell_; }
-  // Set while a fetch is under way: `false` if whom to ask has changed meanwhile.
+  // Registers the fetch that is in progress. `fetch` is set to false if the fetch target changes or the
+  // member stops.
   void set_fetch_under_way(Wake fetch) { fetch_under_way_ = std::move(fetch); }
 
-  // ---- changes of voters: the one that is under way, told by VoterChangeDone.
+  // ---- Voter changes
   using VoterChange = std::shared_ptr<env::OneShot<raft::RaftError>>;
+  // Returns a signal that receives the result of the voter change in progress (raft::VoterChangeDone).
   VoterChange AwaitVoterChangeInLane();
 
  private:
@@ -143,7 +164,7 @@ class QuorumMember {
     Awaited awaited;
     Wake wake;
   };
-  // Of no use once somebody else leads.
+  // The high watermark that a leader last reported. It is only valid for that leader and epoch.
   struct Told {
     NodeId leader;
     LeaderEpoch epoch;
@@ -171,7 +192,8 @@ class QuorumMember {
   env::Task<void> Ask(raft::SendBeginQuorumEpoch send, env::Endpoint to, Hold);
   env::Task<void> Ask(raft::SendEndQuorumEpoch send, env::Endpoint to, Hold);
   env::Task<void> CloseConnections(Hold);
-  // Nothing: it failed so.
+  // Passes the response of a peer to the state machine. If `input` is empty, the request failed with
+  // `status`.
   env::Task<void> Answered(NodeId from, std::optional<raft::Input> input, Status status);
   template <typename Send>
   void SpawnAsk(const Send& send);
@@ -183,19 +205,20 @@ class QuorumMember {
   env::RunningTasks tasks_;
   env::Lane lane_;
 
-  // Of the lane.
+  // The members below are guarded by the lane.
   MetadataStore store_;
   LogRepair repair_;
   ControlHistory control_;
   std::optional<raft::Raft> raft_;
-  std::optional<raft::ElectionState> unstored_;  // the newest, if `quorum-state` is older
+  std::optional<raft::ElectionState> unstored_;  // The newest election state, if it is not on disk yet.
   int64_t no_room_told_ms_ = INT64_MIN / 2;
   bool failed_ = false;
   bool stopping_ = false;
   bool leading_ = false;
   std::optional<Told> told_;
   std::vector<Poll> polls_;
-  Offset idle_from_{INT64_MAX};  // the leader's: from there on the log has idle batches only
+  // On the leader, the offset from which the log contains only NoOp batches.
+  Offset idle_from_{INT64_MAX};
   raft::Raft::FetchTarget fetch_target_;
   Wake fetch_under_way_;
   int64_t timer_due_ms_ = INT64_MAX;

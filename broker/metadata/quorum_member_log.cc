@@ -1,4 +1,5 @@
-// What a member does to its log: appends, as the leader and as a follower, cuts, begins anew.
+// The methods of QuorumMember that modify the log: appending as a leader or follower, truncating, and
+// restarting after a snapshot.
 #include <utility>
 
 #include "broker/metadata/batch_checks.h"
@@ -37,7 +38,7 @@ Status QuorumMember::BeginToLead(const raft::AppendLeaderChange& change, raft::E
               begin.value());
   }
   if (!MayPass(status)) return status;
-  // Somebody else may have room. Otherwise this node is elected again, until it has.
+  // Another voter may have disk space. Otherwise, this node is elected again and retries.
   TellNoRoom(status);
   Append(Step(raft::StepDown{}), more);
   Append(Step(VotersSince(control_.latest_offset())), more);
@@ -100,7 +101,7 @@ Status QuorumMember::AppendFetched(Fetched* fetched, raft::Effects* more) {
   if (status.ok()) status = store_.log().AppendReplicated(*records, now_ms).status();
   if (!status.ok()) {
     fetched->malformed = true;
-    // Broken on the way, or there is no room: neither says that our disk is broken.
+    // Neither invalid data from the leader nor a full disk means that the local disk has failed.
     if (env::IsDeviceFailure(status)) return status;
     if (MayPass(status)) {
       TellNoRoom(status);
@@ -132,7 +133,7 @@ env::Task<Status> QuorumMember::Truncate(Offset offset, Fetched* fetched, raft::
   absl::AnyInvocable<Status()> cut = [this, offset] { return store_.log().TruncateTo(offset); };
   Status status = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(cut));
   if (MayPass(status)) {
-    // The next fetch comes to the same.
+    // The next fetch response will request the same truncation again.
     TellNoRoom(status);
     if (fetched != nullptr) fetched->malformed = true;
     co_return OkStatus();

@@ -34,7 +34,8 @@ constexpr std::pair<RaftError, ErrorCode> kErrors[] = {
     {RaftError::kUnknownServerError, ErrorCode::kUnknownServerError},
 };
 
-// The one partition that a message of the quorum is about; null if it is about anything else.
+// Returns the only partition in `message`, or null unless the message is exactly about the metadata
+// partition.
 template <typename Message>
 auto OnlyPartition(const Message& message) -> decltype(&message.topics[0].partitions[0]) {
   if (message.topics.size() != 1 || message.topics[0].partitions.size() != 1) return nullptr;

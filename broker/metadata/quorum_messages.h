@@ -1,7 +1,8 @@
-// The quorum's words on the wire (KIP-595, KIP-630, KIP-853, KIP-996, KIP-1166): Kafka's messages from and to
-// the plain values of raft/messages.h.
+// Converts between the Kafka protocol messages of the metadata quorum and the plain values in raft/messages.h
+// (KIP-595, KIP-630, KIP-853, KIP-996, KIP-1166). The functions are pure.
 //
-// What is decoded may lack what it should have: then there is nothing. Answers own their strings.
+// FromWire() returns nullopt if a message is malformed, if it is not about the metadata partition, or if it
+// is a response with a top-level error. The results own their strings.
 #pragma once
 
 #include <optional>
@@ -33,13 +34,13 @@ inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";
 kafka::ErrorCode ErrorCodeOf(raft::RaftError error);
 raft::RaftError RaftErrorOf(int16_t code);
 
-// What every request says of its sender's cluster.
+// The names that identify this cluster and its controller listener in messages.
 struct QuorumNames {
   std::string cluster_id;
-  std::string listener;  // of the controllers: how endpoints are named that come without
+  std::string listener;  // The controller listener. Endpoints that arrive without a name get this one.
 };
 
-// Of those endpoints the one that controllers talk on.
+// Returns the endpoint that is named `listener`, or else the first one. Returns null if `endpoints` is empty.
 const raft::VoterEndpoint* FindListener(const std::vector<raft::VoterEndpoint>& endpoints,
                                         std::string_view listener);
 
@@ -67,29 +68,32 @@ struct FetchLimits {
 };
 kafka::FetchRequest ToWire(const raft::FetchRequest& request, Offset high_watermark,
                            const FetchLimits& limits, const QuorumNames& names);
-// Nothing as well if the offsets and epochs can't be.
+// Also returns nullopt if the offset or the epochs of the request are impossible.
 std::optional<raft::FetchRequest> FromWire(const kafka::FetchRequest& request);
 kafka::FetchResponse ToWire(const raft::FetchDecision& decision, Offset log_start_offset, std::string records,
                             int16_t version, const QuorumNames& names);
 std::optional<raft::FetchResponse> FromWire(const kafka::FetchResponse& response, const QuorumNames& names);
-// Borrowed from the response.
+// Returns a view of the records in `response`, which FromWire() must have accepted.
 std::string_view RecordsOf(const kafka::FetchResponse& response);
 
 // ---- FetchSnapshot
 kafka::FetchSnapshotRequest ToWire(const raft::FetchSnapshotRequest& request, uint64_t position,
                                    int32_t max_bytes, const QuorumNames& names);
 std::optional<raft::FetchSnapshotRequest> FromWire(const kafka::FetchSnapshotRequest& request);
-// An answer without a piece.
+// Returns a response that has the error and the leader of `decision`, but no snapshot data yet.
 kafka::FetchSnapshotResponse SnapshotToWire(const raft::FetchDecision& decision, int16_t version,
                                             const QuorumNames& names);
-// As far as it isn't bytes.
+// Returns the error and the leader of `response`. The caller extracts the snapshot data.
 std::optional<raft::FetchResponse> FromWire(const kafka::FetchSnapshotResponse& response,
                                             const QuorumNames& names);
 
-// ---- AddRaftVoter, RemoveRaftVoter, UpdateRaftVoter. Nothing: no id, no directory, or no endpoint for the
+// ---- AddRaftVoter, RemoveRaftVoter, UpdateRaftVoter
+//
+// FromWire() returns nullopt if the voter lacks an ID, a directory ID or an endpoint for the controller
 // listener.
 std::optional<raft::Voter> FromWire(const kafka::AddRaftVoterRequest& request, const QuorumNames& names);
-// To be answered as soon as it is in the leader's log, committed or not (KIP-1186).
+// Returns a request that the leader answers as soon as it has appended the change, without waiting for the
+// commit (KIP-1186).
 kafka::AddRaftVoterRequest AdditionToWire(const raft::Voter& voter, const QuorumNames& names);
 kafka::RemoveRaftVoterRequest RemovalToWire(const raft::ReplicaKey& voter, const QuorumNames& names);
 kafka::UpdateRaftVoterRequest ToWire(const raft::Voter& voter, LeaderEpoch epoch, const QuorumNames& names);

@@ -12,7 +12,7 @@ const raft::ReplicaKey kOne{NodeId(1), DirectoryId(7, 1)};
 const raft::ReplicaKey kTwo{NodeId(2), DirectoryId(7, 2)};
 const raft::KnownLeader kLeader{NodeId(2), LeaderEpoch(5), {{"CONTROLLER", "two", 9093}}};
 
-// Over the wire in that version.
+// Returns `message` after encoding and decoding it in `version`.
 template <typename Message>
 Message Sent(const Message& message, int16_t version) {
   static std::vector<std::string> kept;
@@ -122,7 +122,7 @@ TEST(QuorumMessages, NewVotersNeedADirectoryAndAnEndpoint) {
   EXPECT_FALSE(FromWire(ToWire(bad, LeaderEpoch(5), kNames), kNames).has_value());
 }
 
-TEST(QuorumMessages, WhoJoinsByItselfIsAnsweredBeforeTheCommit) {
+TEST(QuorumMessages, AutoJoinRequestDoesNotWaitForCommit) {
   const raft::Voter voter{kOne, {{"CONTROLLER", "one", 9093}}, 0, 1};
   const auto addition = Sent(AdditionToWire(voter, kNames), 1);
   EXPECT_FALSE(addition.ack_when_committed);
@@ -135,7 +135,7 @@ TEST(QuorumMessages, WhoJoinsByItselfIsAnsweredBeforeTheCommit) {
   EXPECT_EQ(removal.voter_directory_id, kOne.directory_id);
 }
 
-TEST(QuorumMessages, ErrorsAreThoseOfTheSameName) {
+TEST(QuorumMessages, ErrorCodesRoundTrip) {
   for (const raft::RaftError error : {raft::RaftError::kNone, raft::RaftError::kFencedLeaderEpoch,
                                       raft::RaftError::kDuplicateVoter, raft::RaftError::kUnknownServerError})
     EXPECT_EQ(RaftErrorOf(static_cast<int16_t>(ErrorCodeOf(error))), error);

@@ -9,12 +9,12 @@
 namespace dohle::metadata {
 namespace {
 
-// The first that tells of features which begin at level 0 (KAFKA-17011).
+// This is the first version that reports features whose minimum level is 0 (KAFKA-17011).
 constexpr int16_t kApiVersionsVersion = 4;
 
 using Opened = StatusOr<std::unique_ptr<kafka::client::BrokerConnection>>;
 
-// Uses nothing of those who wait, who may be gone before it ends.
+// This task does not refer to the QuorumPeers, which may be destroyed before the connection attempt ends.
 env::Task<void> DialFor(env::Transport* transport, env::Executor* executor, env::Endpoint to,
                         kafka::client::ConnectionOptions options,
                         std::shared_ptr<env::OneShot<Opened>> dialled) {
@@ -94,14 +94,14 @@ env::Task<StatusOr<QuorumPeers::LinkPtr>> QuorumPeers::Connect(env::Endpoint to,
   if (found != links_.end() && !found->second->connection->closed()) co_return found->second;
   StatusOr<LinkPtr> link = co_await Open(std::move(to));
   if (!link.ok()) co_return link.status();
-  // Another may have been opened meanwhile; its calls keep it.
+  // Another call may have opened a connection in the meantime. Its callers keep that connection alive.
   links_[key] = *link;
   co_return link;
 }
 
 env::Task<StatusOr<kafka::VersionRange>> QuorumPeers::SupportedFeature(env::Endpoint of,
                                                                        std::string feature) {
-  // Not one that is there: who listens now is the question.
+  // A new connection is opened, because the result must come from the process that listens there now.
   StatusOr<LinkPtr> link = co_await Open(std::move(of));
   if (!link.ok()) co_return link.status();
   const auto found = (*link)->features.find(feature);

@@ -1,10 +1,11 @@
-// QuorumPeers: connections to other members of the quorum. Opened when needed, versions negotiated, closed
-// after a failure; the next call opens anew.
+// QuorumPeers manages the connections to the other members of the quorum. It opens a connection on demand and
+// negotiates the API versions. A connection is closed after a failure, and the next call opens a new one.
 //
-// A server answers the requests of one connection one after the other, so what waits long goes over
-// connections of its own: a lane of traffic each.
+// A server responds to the requests of a connection in order. Each kind of traffic therefore has its own
+// connection, so that a long poll does not delay an election.
 //
-// All on one executor. Must outlive its calls; Close() ends them at once.
+// This class is not thread-safe. It must be used on one executor and must outlive its calls. Close() ends the
+// calls immediately.
 #pragma once
 
 #include <map>
@@ -26,8 +27,9 @@ class QuorumPeers {
   QuorumPeers(env::Transport& transport, env::Executor& executor, absl::Duration request_timeout)
       : transport_(transport), executor_(executor), request_timeout_(request_timeout) {}
 
-  // kUnavailable: nobody listens there; kAborted: the connection broke; kDeadlineExceeded; kUnimplemented:
-  // none of `versions` is spoken there.
+  // Sends `request` in the highest of `versions` that the peer supports, and returns the response. Returns
+  // kUnavailable if the peer cannot be reached, kAborted if the connection broke, kDeadlineExceeded after the
+  // request timeout, and kUnimplemented if the peer supports none of `versions`.
   template <typename Response, typename Request>
   env::Task<StatusOr<kafka::client::Answer<Response>>> Call(
       env::Endpoint to, Traffic traffic, Request request, kafka::VersionRange versions = Request::kVersions) {
@@ -38,18 +40,19 @@ class QuorumPeers {
   env::Task<StatusOr<kafka::client::RawResponse>> CallRaw(env::Endpoint to, Traffic traffic,
                                                           kafka::client::AnyRequest request,
                                                           kafka::VersionRange versions);
-  // The features that the node supports, as ApiVersions names them: how a future voter is checked.
+  // Returns the levels of `feature` that the node at `of` reports in ApiVersions, or the range [0, 0] if it
+  // does not list the feature. The leader uses this to check a new voter.
   env::Task<StatusOr<kafka::VersionRange>> SupportedFeature(env::Endpoint of, std::string feature);
-  // Whether nobody listens there any more, tried now. What was open is closed.
+  // Drops the existing connection and connects again. Returns true if nothing listens at `endpoint`.
   env::Task<bool> Refuses(env::Endpoint endpoint, Traffic traffic);
 
-  // Every call fails from now on.
+  // Closes all connections. The calls in progress and all later calls fail.
   void Close();
 
  private:
   struct Link {
     std::shared_ptr<kafka::client::BrokerConnection> connection;
-    std::map<int16_t, kafka::VersionRange> versions;  // by API key
+    std::map<int16_t, kafka::VersionRange> versions;  // Indexed by API key.
     std::map<std::string, kafka::VersionRange> features;
   };
   using LinkPtr = std::shared_ptr<Link>;

@@ -33,7 +33,7 @@ bool QuorumServer::IsOurCluster(const std::optional<kafka::Text>& cluster_id) co
          cluster_id->view() == member_.names().cluster_id;
 }
 
-// ---- elections
+// ---- Elections
 
 env::Task<kafka::VoteResponse> QuorumServer::Vote(const kafka::VoteRequest& request, int16_t version) {
   using Response = kafka::VoteResponse;
@@ -123,7 +123,7 @@ env::Task<QuorumServer::FetchOutcome> QuorumServer::TryFetch(const kafka::FetchR
   outcome.log_start_offset = member_.store().StartOffset();
   if (decision.error != RaftError::kNone || decision.diverging || decision.snapshot) co_return outcome;
 
-  // Who isn't a replica sees what is committed, as any consumer.
+  // A fetcher that is not a replica sees only committed records, like any consumer.
   Offset end = member_.store().end_offset();
   if (asked.replica.id == kNoNode) end = std::min(end, std::max(decision.high_watermark, asked.fetch_offset));
   if (asked.fetch_offset < end) {
@@ -170,7 +170,7 @@ env::Task<kafka::FetchSnapshotResponse> QuorumServer::FetchSnapshot(
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
     if (ended()) co_return Refused<Response>(ErrorCode::kBrokerNotAvailable);
     decision = member_.raft().FetchSnapshotAllowed(*asked, member_.NowMs());
-    // The one of `storage format` is every member's own.
+    // The initial snapshot that `storage format` writes is local to each member and is never served.
     const bool there =
         member_.store().HasSnapshot(asked->snapshot) && asked->snapshot != raft::OffsetAndEpoch();
     if (decision.error == RaftError::kNone && !there) decision.error = RaftError::kSnapshotNotFound;

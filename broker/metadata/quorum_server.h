@@ -1,4 +1,4 @@
-// QuorumServer: what peers and administrators ask of this member of the quorum, see quorum_api.h.
+// QuorumServer implements QuorumApi on top of a QuorumMember, which must outlive it. See quorum_api.h.
 #pragma once
 
 #include <memory>
@@ -38,7 +38,7 @@ class QuorumServer final : public QuorumApi {
     raft::FetchDecision decision;
     Offset log_start_offset{0};
     std::string records;
-    QuorumMember::Wake wake;  // set: there is nothing to be said yet
+    QuorumMember::Wake wake;  // Set if there is nothing to return yet and the fetch should wait.
   };
   struct Verdict {
     raft::RaftError error = raft::RaftError::kNone;
@@ -51,9 +51,9 @@ class QuorumServer final : public QuorumApi {
                                    bool may_wait);
   env::Task<StatusOr<std::string>> ReadPiece(std::string path, int64_t position, int32_t max_bytes,
                                              uint64_t* size);
-  // Whether that voter can be added, as far as it itself is to be asked.
+  // Checks that `voter` is not a voter yet, is reachable, and supports the current kraft.version.
   env::Task<Verdict> CheckNewVoter(const raft::Voter& voter);
-  // Begins a change and waits for its end.
+  // Starts a voter change. If `until_committed` is true, waits up to `timeout_ms` for the change to commit.
   using Change = absl::AnyInvocable<raft::Answered<raft::RaftError>(raft::Raft& raft, int64_t now_ms)>;
   env::Task<raft::RaftError> ChangeVoters(Change change, bool until_committed, int32_t timeout_ms);
 

@@ -1,4 +1,4 @@
-// Changes of voters (KIP-853).
+// Handles the requests that change the voter set (KIP-853).
 #include <algorithm>
 #include <utility>
 
@@ -166,7 +166,8 @@ env::Task<kafka::UpdateRaftVoterResponse> QuorumServer::UpdateRaftVoter(
   if (error == RaftError::kNone && ours && !voter) error = RaftError::kInvalidRequest;
   if (error == RaftError::kNone && ours) {
     Change update = [&voter](raft::Raft& raft, int64_t now_ms) { return raft.UpdateVoter(*voter, now_ms); };
-    // The voter fetches on once it has its answer, and may be what the commit waits for.
+    // The response does not wait for the commit. The voter resumes fetching only after the response, and the
+    // commit may depend on that fetch.
     error = co_await ChangeVoters(std::move(update), false, kChangeTimeoutMs);
   }
   kafka::UpdateRaftVoterResponse response;

@@ -1,5 +1,6 @@
-// Average and maximum of what was noted in the last 30 to 60 seconds, as Kafka's Avg and Max over two samples
-// (SampledStat). NaN if nothing was. Pure; belongs to whoever notes.
+// RecentLatency computes the average and the maximum of the latencies from the last 30 to 60 seconds. It uses
+// two windows, like the Avg and Max statistics of Kafka's SampledStat. Both results are NaN if there are no
+// samples. This class is not thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -38,7 +39,8 @@ class RecentLatency {
     double max_ms = 0;
   };
 
-  // `now_ms` may go back, as the wall clock does: then time stands still.
+  // Starts a new window if the current one has ended. If the wall clock jumps back, the current window stays
+  // open.
   void MoveOn(int64_t now_ms) {
     if (now_ms - begin_ms_ < kWindowMs) return;
     windows_[1] = now_ms - begin_ms_ < 2 * kWindowMs ? windows_[0] : Window();
@@ -46,7 +48,7 @@ class RecentLatency {
     begin_ms_ = now_ms;
   }
 
-  std::array<Window, 2> windows_{};  // the one under way, the one before
+  std::array<Window, 2> windows_{};  // The current window, followed by the previous one.
   int64_t begin_ms_ = std::numeric_limits<int32_t>::min();
 };
 

@@ -7,7 +7,7 @@
 namespace dohle::metadata {
 namespace {
 
-TEST(RecentLatencyTest, NothingIsNotANumber) {
+TEST(RecentLatencyTest, ReturnsNanWithoutSamples) {
   RecentLatency latency;
   EXPECT_TRUE(std::isnan(latency.average_ms(0)));
   EXPECT_TRUE(std::isnan(latency.max_ms(1'000'000)));

@@ -1,5 +1,5 @@
-// A metadata record with the version that it is to be written in. Heavy (all record types): include it in
-// sources, forward declare VersionedRecord in headers.
+// A metadata record together with the version in which it is to be encoded. This header includes all record
+// types and is slow to compile. Include it only in sources, and forward-declare VersionedRecord in headers.
 #pragma once
 
 #include <string>

@@ -1,5 +1,6 @@
-// What requests and records of registrations have in common (BrokerRegistrationRequest, RegisterBrokerRecord,
-// RegisterControllerRecord: generated structs of the same fields), as the image keeps it. Pure; any thread.
+// Converts the features and the listeners of a registration into the types of the image. The functions are
+// templates because BrokerRegistrationRequest, RegisterBrokerRecord and RegisterControllerRecord have
+// separate generated structs with the same fields. The functions are pure.
 #pragma once
 
 #include <string>

@@ -1,6 +1,6 @@
-// The rules that make the metadata quorum safe, one by one, so that tests can show what each of them is for:
-// with one of them off the simulation of the cluster finds it (tests/sim/sim_rules_test.cc). Nothing but a
-// test turns one off, before anything runs.
+// Switches for the individual safety rules of the metadata quorum. Tests disable one rule at a time to prove
+// that the cluster simulation detects the resulting bug (tests/sim/sim_rules_test.cc). Only tests may disable
+// a rule, and they must do so before any node starts.
 #pragma once
 
 #include "broker/raft/rules.h"

@@ -1,7 +1,9 @@
-// Snapshots of the metadata log (KIP-630): `%020d-%010d.checkpoint`, end offset and epoch, a sequence of
-// record batches: SnapshotHeader with KRaftVersion and KRaftVoters, the records of the image, SnapshotFooter.
+// Reads and writes snapshots of the metadata log (KIP-630). A snapshot file is named `%020d-%010d.checkpoint`
+// after its end offset and epoch. It consists of a control batch with the SnapshotHeader, KRaftVersion and
+// KRaftVoters records, the batches with the records of the image, and a control batch with the
+// SnapshotFooter.
 //
-// All of it blocks: I/O threads.
+// Functions that take a file system block on the disk and must run on an I/O thread.
 #pragma once
 
 #include <optional>
@@ -15,7 +17,7 @@
 namespace dohle::metadata {
 
 std::string SnapshotFileName(const raft::OffsetAndEpoch& id);
-// Nothing if that isn't the name of a finished snapshot.
+// Returns the end offset and the epoch in `name`, or nullopt if it is not the name of a complete snapshot.
 std::optional<raft::OffsetAndEpoch> ParseSnapshotFileName(std::string_view name);
 
 struct SnapshotFile {
@@ -23,26 +25,28 @@ struct SnapshotFile {
   std::string path;
   uint64_t size_bytes = 0;
 };
-// The finished ones, oldest first.
+// Returns the complete snapshots in `directory`, oldest first.
 StatusOr<std::vector<SnapshotFile>> ListSnapshots(env::FileSystem& file_system, const std::string& directory);
-// What an interrupted writer, download or deletion left (*.part, *.tmp, *.deleted). When nothing of that is
-// under way.
+// Removes the files that an interrupted write, download or deletion left behind (*.part, *.tmp, *.deleted).
+// No such operation may be in progress.
 Status RemoveUnfinishedSnapshots(env::FileSystem& file_system, const std::string& directory);
 
-// Reads all of it into `replay`, whose provenance becomes that of the snapshot. kDataLoss if it is broken or
-// ends early.
+// Reads the whole snapshot into `replay` and sets the replay's provenance to the snapshot's position. Returns
+// kDataLoss if the file is damaged or incomplete.
 Status ReadSnapshot(env::FileSystem& file_system, const SnapshotFile& file, LogReplay* replay);
 
-// Writes `image` as a snapshot of the log up to `id`; appears under its name whole or not at all. OK and
-// nothing if it is there already.
+// Writes `image` as the snapshot of the log up to `id`. The file appears atomically. Does nothing and returns
+// OK if the snapshot already exists.
 Status WriteSnapshot(env::FileSystem& file_system, const std::string& directory,
                      const raft::OffsetAndEpoch& id, const MetadataImage& image, const ControlState& control,
                      int64_t now_ms);
 
-// `bytes` as a snapshot of that path. As Apache Kafka leaves its own, it is for the owner to read only.
+// Writes `bytes` to `path` atomically. As in Apache Kafka, the file is read-only and accessible only to its
+// owner.
 Status WriteSnapshotFile(env::FileSystem& file_system, const std::string& path, std::string_view bytes);
 
-// The bytes of a snapshot of framed records: also the form of bootstrap.checkpoint, where `control` is null.
+// Returns the bytes of a snapshot that contains the framed `records`. `control` is null for
+// bootstrap.checkpoint, which has the same format but no voters.
 StatusOr<std::string> EncodeSnapshot(LeaderEpoch epoch, const ControlState* control,
                                      int64_t last_timestamp_ms, const std::vector<std::string>& records,
                                      int64_t now_ms);

@@ -37,7 +37,7 @@ class SnapshotTest : public ::testing::Test {
   std::string dir;
 };
 
-TEST(SnapshotFileName, IsKafkas) {
+TEST(SnapshotFileName, MatchesKafkaFormat) {
   EXPECT_EQ(SnapshotFileName({Offset(228), LeaderEpoch(2)}), "00000000000000000228-0000000002.checkpoint");
   EXPECT_EQ(ParseSnapshotFileName("00000000000000000228-0000000002.checkpoint"),
             (raft::OffsetAndEpoch{Offset(228), LeaderEpoch(2)}));
@@ -75,7 +75,7 @@ TEST_F(SnapshotTest, RoundTripsAndRefusesDamage) {
     EXPECT_EQ(ReadSnapshot(file_system, files->front(), &cut).code(), StatusCode::kDataLoss) << size;
   }
   std::string flipped = whole;
-  flipped[61 + 10] ^= 1;  // within what the CRC covers
+  flipped[61 + 10] ^= 1;  // The checksum covers this byte.
   ASSERT_TRUE(file_system.WriteWhole(files->front().path, flipped).ok());
   LogReplay broken(std::make_shared<const MetadataImage>());
   EXPECT_FALSE(ReadSnapshot(file_system, files->front(), &broken).ok());
@@ -112,7 +112,7 @@ TEST_F(SnapshotTest, FormatsOnce) {
             "Formatting data directory " + dir + "/second with metadata.version 4.3-IV0.");
 }
 
-// As kafka-storage of 4.3.1 does.
+// The expected output is that of kafka-storage in Kafka 4.3.1.
 TEST_F(SnapshotTest, FormatsMembersOfAQuorum) {
   FormatOptions options;
   options.cluster_id = "4L6g3nShT-eMCtK--X86sw";
@@ -149,7 +149,7 @@ TEST_F(SnapshotTest, FormatsMembersOfAQuorum) {
   }
 }
 
-TEST_F(SnapshotTest, CleanShutdownFileIsKafkas) {
+TEST_F(SnapshotTest, CleanShutdownFileMatchesKafkaFormat) {
   EXPECT_EQ(ReadCleanShutdownEpoch(file_system, dir), BrokerEpoch(-1));
   ASSERT_TRUE(WriteCleanShutdown(file_system, dir, BrokerEpoch(13)).ok());
   EXPECT_EQ(*file_system.ReadWhole(dir + "/.kafka_cleanshutdown"), R"({"version":0,"brokerEpoch":13})");

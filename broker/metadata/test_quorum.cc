@@ -144,7 +144,7 @@ env::Task<void> QuorumPort::Serve(QuorumApi* api, std::unique_ptr<env::Connectio
   }
 }
 
-// What one node sees in one life.
+// Checks the updates and leader changes that one node observes between its start and its crash.
 class TestQuorum::Watch : public MetadataPublisher, public QuorumListener {
  public:
   Watch(TestQuorum& quorum, NodeId id)
@@ -155,7 +155,7 @@ class TestQuorum::Watch : public MetadataPublisher, public QuorumListener {
     const Offset end = update.after->provenance.end_offset();
     const size_t topics = update.after->topics.by_id.size();
     EXPECT_GT(end, last_end_) << "node " << id_.value();
-    // Updates that change nothing aren't told.
+    // Updates without changes are not published, so there can be gaps.
     EXPECT_GE(update.before->provenance.end_offset(), last_end_) << "node " << id_.value();
     EXPECT_EQ(update.before->topics.by_id.size(), topics_) << "node " << id_.value();
     EXPECT_GE(topics, topics_) << "node " << id_.value();
@@ -314,7 +314,7 @@ env::Task<void> TestQuorum::Live(TestQuorum* quorum, MetadataLog* log) {
   EXPECT_TRUE(caught_up.ok() || absl::IsCancelled(caught_up)) << caught_up;
   const ImagePtr image = log->cache().Current();
   for (const std::string& topic : acknowledged) {
-    // A leader that is cut off doesn't know of the newest ones.
+    // An isolated leader does not know the newest topics.
     EXPECT_TRUE(quorum->cut_ || !caught_up.ok() || image->topics.Find(topic) != nullptr) << topic;
   }
   co_await WriteTopics(quorum, log);

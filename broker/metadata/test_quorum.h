@@ -1,6 +1,6 @@
-// A metadata quorum in a simulated world: nodes with a MetadataLog each, and servers that hand the quorum's
-// requests to it. What must never be is checked all the time: two leaders of one epoch, two histories, a
-// topic that was acknowledged and is lost.
+// TestQuorum runs a metadata quorum in the simulator. Each node has a MetadataLog and a server that passes
+// the quorum's requests to it. The leader keeps creating topics, and the fixture continuously checks that no
+// epoch has two leaders, that all nodes have the same history, and that no acknowledged topic is lost.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -21,7 +21,7 @@ namespace dohle::metadata::testing {
 
 inline constexpr uint16_t kControllerPort = 9093;
 
-// Serves ApiVersions and the quorum's requests, one after the other for each connection, as brokers do.
+// Serves ApiVersions and the quorum's requests. Like a broker, it responds in order on each connection.
 class QuorumPort {
  public:
   QuorumPort(env::Env& env, uint16_t port, QuorumApi& api);
@@ -34,11 +34,11 @@ class QuorumPort {
 struct TestQuorumOptions {
   int voters = 3;
   int observers = 0;
-  bool static_voters = false;    // kraft.version 0
-  bool all_controllers = false;  // the observers could be voters
-  bool auto_join = false;        // … and make themselves voters
-  int writers = 1;               // of each node
-  size_t name_bytes = 0;         // of a topic, at least
+  bool static_voters = false;    // If true, the quorum uses kraft.version 0.
+  bool all_controllers = false;  // If true, the observers are controllers and can become voters.
+  bool auto_join = false;        // If true, those controllers add themselves to the voters.
+  int writers = 1;               // The number of concurrent writers on each node.
+  size_t name_bytes = 0;         // The minimum length of a topic name.
   MetadataLogConfig config;
 };
 
@@ -59,32 +59,36 @@ class TestQuorum {
   void Start(size_t i);
   void StartAll();
   void Crash(size_t i, Death death);
-  // From all others, until the network is healed.
+  // Cuts node `i` off from all other nodes until the network is healed.
   void Isolate(size_t i);
+  // Declares that the test partitions the network, which disables the checks that a stale leader would fail.
   void NoteCut() { cut_ = true; }
-  // Nothing if it doesn't end within `limit`.
+  // Stops node `i` cleanly. Returns nullopt if that takes longer than `limit`.
   std::optional<Status> Stop(size_t i, absl::Duration limit = absl::Seconds(10));
   StatusOr<raft::OffsetAndEpoch> TakeSnapshot(size_t i);
-  // Asked of the node `of`, over no network; the error code.
+  // These methods ask node `of` directly, without the network, to add or remove node `i`. They return the
+  // error code of the response.
   int16_t AddVoter(size_t of, size_t i);
   int16_t RemoveVoter(size_t of, size_t i);
-  // At whoever leads.
+  // Raises kraft.version to 1 on the current leader.
   Status RaiseKraftVersion(bool validate_only = false);
-  // It has to be started then; it knows of no voters but configured ones.
+  // Crashes node `i` and gives it a newly formatted directory without initial voters. The caller must start
+  // the node again.
   void ReplaceDisk(size_t i);
-  // Where it is reached as a controller from its next start on.
+  // Sets the controller port that node `i` uses from its next start.
   void set_port(size_t i, uint16_t port) { members_[i]->controller_port = port; }
-  // Writes what a leader writes that dies in the middle of a metadata transaction.
+  // Appends the records that a leader leaves behind if it crashes in the middle of a metadata transaction.
   Status LeaveTransactionOpen(size_t i, const std::string& topic);
   bool HasTopic(size_t i, const std::string& topic) const;
 
-  // Every node writes topics as long as it leads, pausing for so long between.
+  // Sets the pause between two topics that a writer creates.
   void set_pause(absl::Duration pause) { pause_ = pause; }
   void set_writing(bool writing) { writing_ = writing; }
-  // Who knows that it leads, with the newest epoch.
+  // Returns the node that considers itself the leader. If there are several, returns the one with the newest
+  // epoch.
   std::optional<size_t> Leader() const;
   bool RunUntilLed(absl::Duration limit = absl::Seconds(30));
-  // Every running node has published all topics that are acknowledged by then.
+  // Pauses the writers and runs until every running node has published all acknowledged topics.
   bool RunUntilCaughtUp(absl::Duration limit = absl::Seconds(30));
   bool RunUntilAcknowledged(size_t more, absl::Duration limit = absl::Seconds(30));
   size_t acknowledged() const { return acknowledged_.size(); }
@@ -108,7 +112,7 @@ class TestQuorum {
   MetadataLogOptions OptionsOf(Member& member);
   static env::Task<void> Live(TestQuorum* quorum, MetadataLog* log);
   static env::Task<void> WriteTopics(TestQuorum* quorum, MetadataLog* log);
-  // Runs a task of the node to its end; nothing if it doesn't come to it within `limit`.
+  // Runs `task` on node `i` and returns its result, or nullopt if it does not finish within `limit`.
   template <typename T>
   std::optional<T> Await(size_t i, env::Task<T> task, absl::Duration limit = absl::Seconds(60));
 
@@ -117,13 +121,13 @@ class TestQuorum {
   raft::VoterSet voters_;
   std::vector<std::unique_ptr<Member>> members_;
   bool writing_ = true;
-  bool cut_ = false;  // the network was, once
+  bool cut_ = false;  // True if the network has ever been partitioned.
   absl::Duration pause_ = absl::Milliseconds(5);
   int next_topic_ = 0;
   std::set<std::string> acknowledged_;
-  // Over all nodes and lives.
+  // These maps collect the observations of all nodes, across restarts.
   std::map<LeaderEpoch, NodeId> leaders_;
-  std::map<Offset, size_t> history_;  // how many topics there are at that end of the log
+  std::map<Offset, size_t> history_;  // The number of topics at each end offset of the log.
   std::map<std::string, Offset> created_;
 };
 
