@@ -1,4 +1,4 @@
-// Becoming the active controller, and ceasing to be it.
+// Activates and deactivates the controller.
 #include "broker/controller/controller_state.h"
 #include "broker/controller/features.h"
 #include "broker/metadata/format.h"
@@ -7,8 +7,8 @@
 namespace dohle::controller {
 namespace {
 
-// What the first leader of a cluster writes, as one metadata transaction. Framed, since bootstrap.checkpoint
-// may hold any record.
+// Returns the records with which the first leader initializes a cluster, in one metadata transaction if the
+// version supports that. They stay in encoded form, because bootstrap.checkpoint may contain any record.
 StatusOr<metadata::EncodedRecords> BootstrapRecords(const DecisionContext& context,
                                                     const std::vector<std::string>& stored) {
   constexpr int16_t kTransactions = 13;  // 3.6-IV1
@@ -42,7 +42,7 @@ Status NotLeading(LeaderEpoch epoch) {
                     epoch.value());
 }
 
-// What is known of brokers from another time as the leader counts no more.
+// Discards the state from an earlier term as the active controller.
 void Begin(ControllerState* state, const MetadataImage& image, NodeId former) {
   const int64_t now_ms = state->MonotonicMs();
   state->heartbeats.Reset(image, now_ms, former, state->config.quorum_fetch_timeout_ms);

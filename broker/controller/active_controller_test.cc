@@ -1,4 +1,4 @@
-// The controller over a log in memory and virtual time: when it is active, and what it does of itself.
+// Tests the activation and the periodic tasks of the controller, with an in-memory log and simulated time.
 #include "broker/controller/controller.h"
 #include "broker/controller/elections.h"
 #include "broker/controller/test_cluster.h"
@@ -82,7 +82,7 @@ TEST_F(ActiveControllerTest, ServesOnlyInTheEpochThatItWasActivatedFor) {
   EXPECT_FALSE(controller().is_active());
   EXPECT_TRUE(absl::IsUnavailable(Await(controller().CreateTopics(request)).status()));
   const LeaderEpoch first = log.Lead();
-  // Elected, but not active yet.
+  // The node is the leader, but the controller is not active yet.
   EXPECT_TRUE(absl::IsUnavailable(Await(controller().CreateTopics(request)).status()));
   EXPECT_TRUE(Await(controller().Activate(first)).ok());
   EXPECT_TRUE(controller().is_active());
@@ -98,12 +98,12 @@ TEST_F(ActiveControllerTest, ServesOnlyInTheEpochThatItWasActivatedFor) {
   EXPECT_FALSE(controller().is_active());
   EXPECT_TRUE(Await(controller().Activate(second)).ok());
   EXPECT_TRUE(Await(controller().CreateTopics(request)).ok());
-  // Elected once more before anybody said so.
+  // The node is elected in a new epoch before the controller is notified.
   log.Lead();
   EXPECT_TRUE(absl::IsUnavailable(Await(controller().CreateTopics(request)).status()));
 }
 
-TEST_F(ActiveControllerTest, RegistersItselfWhereTheImageLacksIt) {
+TEST_F(ActiveControllerTest, RegistersItselfIfRegistrationIsMissing) {
   Make();
   ASSERT_TRUE(controller().RegistrationFor(cluster.image()).has_value());
   EXPECT_EQ(controller().RegistrationFor(cluster.image())->listeners.at(0).port, 9093);
@@ -111,10 +111,10 @@ TEST_F(ActiveControllerTest, RegistersItselfWhereTheImageLacksIt) {
   EXPECT_EQ(log.batches, (std::vector<size_t>{1}));
   EXPECT_EQ(cluster.image().cluster.controllers.Find(NodeId(100))->incarnation_id, Uuid(4, 2));
   EXPECT_FALSE(controller().RegistrationFor(cluster.image()).has_value());
-  // It is there already.
+  // The registration exists, so nothing is written.
   ASSERT_TRUE(Await(controller().Activate(log.Lead())).ok());
   EXPECT_EQ(log.batches, (std::vector<size_t>{1}));
-  // Another incarnation of it.
+  // A new incarnation registers again.
   cluster.config.incarnation_id = Uuid(4, 3);
   Make();
   ASSERT_TRUE(Await(controller().Activate(log.Lead())).ok());
@@ -153,11 +153,11 @@ TEST_F(ActiveControllerTest, WritesTheBootstrapRecordsOfANewCluster) {
   EXPECT_EQ(empty.batches.size(), 2u);
 }
 
-TEST_F(ActiveControllerTest, FencesWhoIsNotHeard) {
+TEST_F(ActiveControllerTest, FencesBrokersWhoseSessionsExpire) {
   cluster.AddBrokers({1, 2, 3});
   cluster.AddTopic("demo", {Ids({1, 2, 3}), Ids({2, 3, 1})});
   Begin();
-  EXPECT_EQ(DoDueWork(), 9000);  // a new controller gives everybody time
+  EXPECT_EQ(DoDueWork(), 9000);  // A new controller gives every broker a full session.
   Sleep(4000);
   for (const int broker : {2, 3}) Heartbeat(broker);
   EXPECT_EQ(DoDueWork(), 5000);
@@ -174,11 +174,11 @@ TEST_F(ActiveControllerTest, FencesWhoIsNotHeard) {
   EXPECT_TRUE(Fenced(2));
   EXPECT_TRUE(Fenced(3));
   EXPECT_EQ(controller().timed_out_sessions(), 3);
-  // One at a time: the last one that was in sync is the only one that may lead again.
+  // Brokers are fenced one at a time, so only the last in-sync replica is an eligible leader.
   EXPECT_EQ(cluster.Partition("demo", 0).elr.size(), 1u);
 }
 
-TEST_F(ActiveControllerTest, ASessionThatTimedOutCountsOnceItIsCommitted) {
+TEST_F(ActiveControllerTest, CountsSessionTimeoutOnlyAfterCommit) {
   cluster.AddBrokers({1});
   Begin();
   Sleep(9000);
@@ -205,12 +205,12 @@ TEST_F(ActiveControllerTest, FencesADeadBrokerAtOnce) {
   EXPECT_EQ(log.batches, (std::vector<size_t>{2}));
   ASSERT_TRUE(Await(controller().FenceBroker(NodeId(1), BrokerEpoch(10))).ok());
   EXPECT_EQ(log.batches.size(), 1u);
-  // It wasn't dead after all.
+  // The broker was alive after all, and its next heartbeat unfences it.
   EXPECT_FALSE(Heartbeat(1).is_fenced);
   EXPECT_FALSE(Fenced(1));
 }
 
-TEST_F(ActiveControllerTest, ARestartAfterAShutdownNeedNotWait) {
+TEST_F(ActiveControllerTest, BrokerRegistersImmediatelyAfterControlledShutdown) {
   cluster.AddBrokers({1, 2});
   Begin();
   Heartbeat(1);
@@ -233,7 +233,7 @@ TEST_F(ActiveControllerTest, ARestartAfterAShutdownNeedNotWait) {
   EXPECT_EQ(registered->error_code, 0);
 }
 
-TEST_F(ActiveControllerTest, BalancesLeadersFromTimeToTime) {
+TEST_F(ActiveControllerTest, RebalancesLeadersPeriodically) {
   cluster.config.leader_imbalance_check_interval_ms = 5000;
   cluster.AddBrokers({1, 2});
   cluster.AddTopic("demo", {Ids({1, 2})});
@@ -248,7 +248,7 @@ TEST_F(ActiveControllerTest, BalancesLeadersFromTimeToTime) {
   EXPECT_EQ(cluster.Partition("demo").leader, NodeId(1));
 }
 
-TEST_F(ActiveControllerTest, BalancesNothingIfToldSo) {
+TEST_F(ActiveControllerTest, DoesNotRebalanceLeadersWhenDisabled) {
   cluster.config.leader_imbalance_check_interval_ms = 5000;
   cluster.config.auto_leader_rebalance = false;
   cluster.AddBrokers({1, 2});
@@ -262,7 +262,7 @@ TEST_F(ActiveControllerTest, BalancesNothingIfToldSo) {
   EXPECT_EQ(cluster.Partition("demo").leader, NodeId(2));
 }
 
-TEST_F(ActiveControllerTest, AllowingUncleanElectionsHoldsThemAtOnce) {
+TEST_F(ActiveControllerTest, EnablingUncleanElectionsTriggersElection) {
   cluster.AddBrokers({1, 2});
   cluster.AddBroker(3, /*fenced=*/true);
   cluster.AddTopic("demo", {Ids({3, 1})});
@@ -283,7 +283,7 @@ TEST_F(ActiveControllerTest, AllowingUncleanElectionsHoldsThemAtOnce) {
   EXPECT_EQ(cluster.Partition("demo").leader, NodeId(1));
 }
 
-TEST_F(ActiveControllerTest, UncleanElectionsAreLookedForFromTimeToTime) {
+TEST_F(ActiveControllerTest, RunsUncleanElectionsPeriodically) {
   cluster.config.unclean_leader_election_interval_ms = 3000;
   cluster.config.unclean_leader_election = true;
   cluster.AddBrokers({1});
@@ -316,7 +316,7 @@ TEST_F(ActiveControllerTest, ABrokerIsUnfencedByTheNextControllerOnlyWhenItHasRe
   EXPECT_FALSE(Await(controller().BrokerHeartbeat(request))->is_fenced);
 }
 
-TEST_F(ActiveControllerTest, WhatIsTooMuchForABatchIsRefused) {
+TEST_F(ActiveControllerTest, RejectsRequestThatExceedsOneBatch) {
   cluster.AddBrokers({1});
   cluster.AddTopic("demo", {Ids({1})});
   Begin();
@@ -337,7 +337,7 @@ TEST_F(ActiveControllerTest, WhatIsTooMuchForABatchIsRefused) {
   EXPECT_EQ(log.batches, (std::vector<size_t>{200}));
 }
 
-// ---- more than one batch
+// ---- Changes that need more than one batch
 
 class ManyPartitionsTest : public ActiveControllerTest {
  protected:
@@ -363,7 +363,7 @@ TEST_F(ManyPartitionsTest, FencingTakesSeveralBatches) {
   EXPECT_EQ(log.batches, (std::vector<size_t>{kMaxRecordsPerBatch, kMaxRecordsPerBatch, 6}));
   EXPECT_TRUE(Fenced(1));
   EXPECT_EQ(CountLedBy(2), kPartitions);
-  // And the way back: the last one in sync leads everything again.
+  // When the last in-sync replica returns, it becomes the leader of all partitions again.
   ASSERT_TRUE(Await(controller().FenceBroker(NodeId(2), BrokerEpoch(20))).ok());
   EXPECT_EQ(CountLedBy(-1), kPartitions);
   EXPECT_FALSE(Heartbeat(2).is_fenced);
@@ -382,7 +382,7 @@ TEST_F(ManyPartitionsTest, AControlledShutdownTakesSeveralBatches) {
   EXPECT_TRUE(Fenced(1));
 }
 
-TEST_F(ActiveControllerTest, WhoDoesNotLeadDescribesNoQuorum) {
+TEST_F(ActiveControllerTest, NonLeaderRejectsDescribeQuorum) {
   Make();
   kafka::DescribeQuorumRequest request;
   auto& topic = request.topics.emplace_back();

@@ -47,7 +47,7 @@ Replicas Ids(const std::vector<IsrMember>& isr) {
   return ids;
 }
 
-// Replicas of the partition, none of them twice.
+// Returns whether `isr` consists of distinct replicas of the partition.
 bool IsPossibleIsr(const PartitionRegistration& partition, Replicas isr) {
   if (isr.size() > partition.replicas.size()) return false;
   std::sort(isr.begin(), isr.end());
@@ -59,14 +59,14 @@ bool Contains(const Replicas& replicas, NodeId id) {
   return std::find(replicas.begin(), replicas.end(), id) != replicas.end();
 }
 
-// A leader that can't write leaves the others to themselves. Apache's leaders never ask for that, and its
-// controller refuses it.
+// A leader that cannot write to its disk may remove itself from the ISR, if the other members are in sync.
+// This is an extension: Apache Kafka's leaders never request it, and its controller rejects it.
 bool MayLeave(const PartitionRegistration& partition, const Replicas& others) {
   return !others.empty() &&
          std::all_of(others.begin(), others.end(), [&](NodeId id) { return Contains(partition.isr, id); });
 }
 
-// Why a broker may not be in an ISR; nothing if it may.
+// Returns the reason why `member` must not be in an ISR, or nullopt if it may.
 std::optional<std::string> Ineligibility(const MetadataImage& image, const IsrMember& member) {
   const metadata::BrokerRegistration* broker = image.cluster.Broker(member.id);
   if (broker == nullptr) return "not registered";
@@ -83,8 +83,8 @@ struct Refusal {
   std::string why;
 };
 
-// The epochs first: whoever knows more than this controller has to find another, whoever knows less has to
-// learn before it asks again.
+// A broker with newer epochs than this controller must look for the new controller. A broker with older
+// epochs must catch up with the metadata before it retries.
 Refusal CheckEpochs(NodeId broker, const PartitionRegistration& partition, const PartitionData& data) {
   const LeaderEpoch leader_epoch(data.leader_epoch);
   const PartitionEpoch partition_epoch(data.partition_epoch);
@@ -141,7 +141,7 @@ class PartitionAlteration {
                       int16_t version)
       : context_(context), broker_(request.broker_id), version_(version) {}
 
-  // The partition after the change, or the error.
+  // Returns the state of the partition after the change, or an error.
   PartitionResult Alter(const TopicImage& topic, const TopicRules& rules, const PartitionData& data) {
     PartitionResult result;
     result.partition_index = data.partition_index;
@@ -194,16 +194,17 @@ class PartitionAlteration {
     std::optional<VersionedRecord> record = BuildPartitionChange(change);
     if (!record.has_value()) return ErrorCode::kNone;
     const auto& made = std::get<kafka::PartitionChangeRecord>(record->record);
-    // We made it: it is in order.
+    // The record was built here, so it is valid.
     (void)metadata::Apply(made, after);
-    // Rather one that can only be read from than none.
+    // A leader that can only serve reads is better than no leader.
     if (after->leader == kNoNode && !Contains(*change.isr, broker_)) return ErrorCode::kIneligibleReplica;
     const bool other_leader = made.leader != kNoLeaderChange && made.leader != broker_.value();
     if (IsReassigning(before) && !IsReassigning(*after)) {
       log::Info("controller", "the reassignment of {}-{} is complete", topic.name, data.partition_index);
     }
     records_.push_back(*std::move(record));
-    // A completed reassignment may cost the asking leader its place: it has to read that from the metadata.
+    // The leader may have been replaced, for example by a completed reassignment. It must then get the new
+    // state from the metadata.
     return other_leader ? ErrorCode::kNewLeaderElected : ErrorCode::kNone;
   }
 
@@ -221,7 +222,7 @@ Decision<kafka::AlterPartitionResponse> AlterPartition(const DecisionContext& co
                                                        const kafka::AlterPartitionRequest& request,
                                                        int16_t version) {
   Decision<kafka::AlterPartitionResponse> decision;
-  if (request.topics.empty()) return decision;  // Apache doesn't look at who asks for nothing
+  if (request.topics.empty()) return decision;  // Apache Kafka does not check the sender of an empty request.
   const ApiError stale =
       CheckBrokerEpoch(context.image, NodeId(request.broker_id), BrokerEpoch(request.broker_epoch));
   if (!stale.ok()) {

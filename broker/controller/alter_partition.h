@@ -1,5 +1,5 @@
-// AlterPartition: the leader of a partition asks for another ISR or says that it has recovered (KIP-497,
-// KIP-841, KIP-903, KIP-966), as a pure decision.
+// Decides AlterPartition requests, with which the leader of a partition changes the ISR or reports that it
+// has recovered from an unclean election (KIP-497, KIP-841, KIP-903, KIP-966). The function is pure.
 #pragma once
 
 #include "broker/controller/api_error.h"
@@ -9,8 +9,9 @@
 
 namespace dohle::controller {
 
-// Each partition on its own; the response has the state of those that were accepted, as it is afterwards.
-// `version` of the request: 2 names the ISR without broker epochs.
+// Accepts or rejects each partition independently. The response contains the new state of every accepted
+// partition. `version` is the API version of the request. Versions below 3 list the ISR without broker
+// epochs.
 Decision<kafka::AlterPartitionResponse> AlterPartition(const DecisionContext& context,
                                                        const kafka::AlterPartitionRequest& request,
                                                        int16_t version);

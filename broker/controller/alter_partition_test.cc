@@ -11,7 +11,8 @@ using testing::Ids;
 using testing::TestCluster;
 using Result = kafka::AlterPartitionResponse::PartitionData;
 
-// Three brokers; «demo» has one partition on all of them, broker 1 leads.
+// Sets up three brokers and the topic "demo". Its only partition has a replica on each broker, and broker 1
+// is the leader.
 class AlterPartitionTest : public ::testing::Test {
  protected:
   void SetUp() override {
@@ -38,7 +39,7 @@ class AlterPartitionTest : public ::testing::Test {
   static kafka::AlterPartitionRequest::PartitionData& PartitionOf(kafka::AlterPartitionRequest& request) {
     return request.topics[0].partitions[0];
   }
-  // Decides and applies; the only partition's answer.
+  // Decides and applies `request`, and returns the result for its only partition.
   Result Alter(const kafka::AlterPartitionRequest& request, int16_t version = 3) {
     auto decision = AlterPartition(cluster.Context(), request, version);
     EXPECT_EQ(decision.response.error_code, 0);
@@ -62,7 +63,7 @@ TEST_F(AlterPartitionTest, ShrinksAndGrowsTheIsr) {
   EXPECT_EQ(result.error_code, 0);
   EXPECT_EQ(result.isr, (std::vector<int32_t>{1, 2}));
   EXPECT_EQ(result.leader_id, 1);
-  // From 3.6-IV0 on a smaller ISR is no new leader epoch (KAFKA-15021).
+  // Since 3.6-IV0, shrinking the ISR does not bump the leader epoch (KAFKA-15021).
   EXPECT_EQ(result.leader_epoch, 0);
   EXPECT_EQ(result.partition_epoch, 1);
   EXPECT_EQ(cluster.Partition("demo").isr, Ids({1, 2}));
@@ -70,14 +71,14 @@ TEST_F(AlterPartitionTest, ShrinksAndGrowsTheIsr) {
   EXPECT_EQ(result.error_code, 0);
   EXPECT_EQ(result.partition_epoch, 2);
   EXPECT_EQ(cluster.Partition("demo").isr, Ids({1, 2, 3}));
-  // As it is: the same answer, and nothing to write.
+  // An unchanged ISR gets the same response and produces no record.
   result = Alter(Request(1, {{1, 10}, {2, 20}, {3, 30}}));
   EXPECT_EQ(result.error_code, 0);
   EXPECT_EQ(result.partition_epoch, 2);
   EXPECT_EQ(records, 0u);
 }
 
-TEST_F(AlterPartitionTest, AShrinkIsANewLeaderEpochBelow36) {
+TEST_F(AlterPartitionTest, IsrShrinkBumpsLeaderEpochBeforeVersion36) {
   TestCluster old(11, /*elr=*/false);
   old.AddBrokers({1, 2, 3});
   topic = old.AddTopic("demo", {Ids({1, 2, 3})});
@@ -87,7 +88,7 @@ TEST_F(AlterPartitionTest, AShrinkIsANewLeaderEpochBelow36) {
   EXPECT_EQ(decision.response.topics.at(0).partitions.at(0).leader_epoch, 1);
   old.Replay(decision.records);
   EXPECT_EQ(old.Partition("demo").leader_epoch, LeaderEpoch(1));
-  // Growing isn't.
+  // Expanding the ISR does not bump the leader epoch.
   PartitionOf(request).new_isr = {1, 2, 3};
   PartitionOf(request).leader_epoch = 1;
   PartitionOf(request).partition_epoch = 1;
@@ -95,7 +96,7 @@ TEST_F(AlterPartitionTest, AShrinkIsANewLeaderEpochBelow36) {
   EXPECT_EQ(decision.response.topics.at(0).partitions.at(0).leader_epoch, 1);
 }
 
-TEST_F(AlterPartitionTest, TheBrokerMustBeWhoItWas) {
+TEST_F(AlterPartitionTest, RejectsStaleBrokerEpoch) {
   auto request = Request(1, {{1, 10}});
   request.broker_epoch = 9;
   auto decision = AlterPartition(cluster.Context(), request, 3);
@@ -106,13 +107,13 @@ TEST_F(AlterPartitionTest, TheBrokerMustBeWhoItWas) {
   EXPECT_EQ(decision.response.error_code, kafka::ToCode(ErrorCode::kStaleBrokerEpoch));
 }
 
-TEST_F(AlterPartitionTest, WhoAsksForNothingIsNotLookedAt) {
+TEST_F(AlterPartitionTest, EmptyRequestSkipsBrokerEpochCheck) {
   kafka::AlterPartitionRequest request;
   request.broker_id = 77;
   EXPECT_EQ(AlterPartition(cluster.Context(), request, 3).response.error_code, 0);
 }
 
-TEST_F(AlterPartitionTest, RefusesWhatIsUnknown) {
+TEST_F(AlterPartitionTest, RejectsUnknownTopicOrPartition) {
   auto request = Request(1, {{1, 10}});
   PartitionOf(request).partition_index = 1;
   EXPECT_EQ(ErrorOf(request), ErrorCode::kUnknownTopicOrPartition);
@@ -120,7 +121,7 @@ TEST_F(AlterPartitionTest, RefusesWhatIsUnknown) {
   EXPECT_EQ(ErrorOf(request), ErrorCode::kUnknownTopicId);
 }
 
-TEST_F(AlterPartitionTest, RefusesByEpoch) {
+TEST_F(AlterPartitionTest, RejectsMismatchedEpochs) {
   PartitionRegistration partition = cluster.Partition("demo");
   partition.leader_epoch = LeaderEpoch(5);
   partition.partition_epoch = PartitionEpoch(8);
@@ -147,21 +148,21 @@ TEST_F(AlterPartitionTest, RefusesAnImpossibleIsr) {
   EXPECT_EQ(ErrorOf(Request(1, {})), ErrorCode::kInvalidRequest);
 }
 
-TEST_F(AlterPartitionTest, ALeaderThatCantWriteLeavesItToAnother) {
+TEST_F(AlterPartitionTest, LeaderCanRemoveItselfFromIsr) {
   const LeaderEpoch before = cluster.Partition("demo").leader_epoch;
   const Result left = Alter(Request(1, {{2, 20}, {3, 30}}));
   EXPECT_EQ(kafka::ErrorFromCode(left.error_code), ErrorCode::kNewLeaderElected);
   EXPECT_EQ(cluster.Partition("demo").leader, NodeId(2));
   EXPECT_GT(cluster.Partition("demo").leader_epoch, before);
   EXPECT_EQ(cluster.Partition("demo").isr, (metadata::Replicas{NodeId(2), NodeId(3)}));
-  // Not to one that wasn't in sync.
+  // The leader cannot hand over to a replica that is out of sync.
   EXPECT_EQ(ErrorOf(Request(2, {{1, 10}})), ErrorCode::kInvalidRequest);
   EXPECT_EQ(ErrorOf(Request(2, {{1, 10}, {3, 30}})), ErrorCode::kInvalidRequest);
 }
 
 TEST_F(AlterPartitionTest, OnlyLiveReplicasMayBeInSync) {
   EXPECT_EQ(ErrorOf(Request(1, {{1, 10}, {2, 19}})), ErrorCode::kIneligibleReplica);
-  EXPECT_EQ(Alter(Request(1, {{1, 10}, {2, -1}})).error_code, 0);  // not checked
+  EXPECT_EQ(Alter(Request(1, {{1, 10}, {2, -1}})).error_code, 0);  // The epoch -1 is not checked.
   cluster.SetFenced(3, true);
   EXPECT_EQ(ErrorOf(Request(1, {{1, 10}, {2, 20}, {3, 30}})), ErrorCode::kIneligibleReplica);
   cluster.SetFenced(3, false);
@@ -169,7 +170,7 @@ TEST_F(AlterPartitionTest, OnlyLiveReplicasMayBeInSync) {
   broker.in_controlled_shutdown = true;
   cluster.Set(broker);
   EXPECT_EQ(ErrorOf(Request(1, {{1, 10}, {2, 20}, {3, 30}})), ErrorCode::kIneligibleReplica);
-  // Without epochs, too.
+  // The check also applies to version 2, which has no broker epochs.
   auto request = Request(1, {});
   PartitionOf(request).new_isr = {1, 2, 3};
   EXPECT_EQ(ErrorOf(request, 2), ErrorCode::kIneligibleReplica);
@@ -182,7 +183,7 @@ TEST_F(AlterPartitionTest, OnlyLiveReplicasMayBeInSync) {
   EXPECT_EQ(ErrorOf(Request(1, {{1, 10}, {3, 30}})), ErrorCode::kIneligibleReplica);
 }
 
-TEST_F(AlterPartitionTest, RecoversOnceAndAlone) {
+TEST_F(AlterPartitionTest, ValidatesLeaderRecoveryState) {
   PartitionRegistration partition = cluster.Partition("demo");
   partition.isr = Ids({1});
   partition.leader_recovery_state = LeaderRecoveryState::kRecovering;
@@ -201,7 +202,7 @@ TEST_F(AlterPartitionTest, RecoversOnceAndAlone) {
   EXPECT_EQ(ErrorOf(request), ErrorCode::kInvalidRequest);
 }
 
-TEST_F(AlterPartitionTest, WhoLeavesAnIsrThatIsTooSmallStaysEligible) {
+TEST_F(AlterPartitionTest, ReplicaLeavingIsrBelowMinimumStaysEligible) {
   cluster.SetConfig(metadata::ConfigResourceType::kTopic, "demo", "min.insync.replicas", "2");
   EXPECT_EQ(Alter(Request(1, {{1, 10}, {2, 20}})).error_code, 0);
   EXPECT_TRUE(cluster.Partition("demo").elr.empty());
@@ -222,7 +223,7 @@ TEST_F(AlterPartitionTest, CompletesAReassignment) {
   const Result result = Alter(Request(1, {{1, 10}, {2, 20}, {3, 30}, {4, 40}}));
   EXPECT_EQ(result.error_code, 0);
   EXPECT_EQ(result.isr, (std::vector<int32_t>{1, 2, 4}));
-  EXPECT_EQ(result.leader_epoch, 1);  // who is no replica any more sees it by that
+  EXPECT_EQ(result.leader_epoch, 1);  // The new epoch notifies the removed replica.
   const PartitionRegistration& after = cluster.Partition("demo");
   EXPECT_EQ(after.replicas, Ids({1, 2, 4}));
   EXPECT_EQ(after.directories.back(), TestCluster::DirectoryOf(4));
@@ -232,7 +233,8 @@ TEST_F(AlterPartitionTest, CompletesAReassignment) {
 
 class ReassignmentTest : public AlterPartitionTest {
  protected:
-  // Moves «demo» from `before` to `after`, and lets its leader say who is in sync.
+  // Sets up a reassignment of "demo", lets its leader request the ISR `in_sync`, and returns the resulting
+  // state.
   PartitionRegistration Reassigned(const metadata::Replicas& replicas, const metadata::Replicas& adding,
                                    const metadata::Replicas& removing, const metadata::Replicas& in_sync) {
     for (int id = 4; id <= 5; ++id) cluster.AddBroker(id);
@@ -252,8 +254,8 @@ class ReassignmentTest : public AlterPartitionTest {
   }
 };
 
-TEST_F(ReassignmentTest, WaitsForNobodyWhoWasThereBefore) {
-  // From 1, 2, 3 to 1, 2, 4 while 2 is down.
+TEST_F(ReassignmentTest, DoesNotWaitForExistingReplica) {
+  // The partition moves from {1, 2, 3} to {1, 2, 4} while broker 2 is down.
   const PartitionRegistration after = Reassigned(Ids({1, 2, 4, 3}), Ids({4}), Ids({3}), Ids({1, 3, 4}));
   EXPECT_EQ(after.replicas, Ids({1, 2, 4}));
   EXPECT_EQ(after.isr, Ids({1, 4}));
@@ -266,29 +268,30 @@ TEST_F(ReassignmentTest, WaitsForEachNewReplica) {
   EXPECT_EQ(after.adding_replicas, Ids({4, 5}));
 }
 
-TEST_F(ReassignmentTest, WaitsForAllWhereThereWillBeFewer) {
-  // From 1, 2, 3 to 2, 4 while 2 is down.
+TEST_F(ReassignmentTest, WaitsForAllReplicasWhenReplicationFactorDecreases) {
+  // The partition moves from {1, 2, 3} to {2, 4} while broker 2 is down.
   const PartitionRegistration after = Reassigned(Ids({2, 4, 1, 3}), Ids({4}), Ids({1, 3}), Ids({1, 3, 4}));
   EXPECT_EQ(after.removing_replicas, Ids({1, 3}));
 }
 
-TEST_F(ReassignmentTest, LeavesAsManyInSyncAsAreAskedFor) {
+TEST_F(ReassignmentTest, KeepsMinInSyncReplicas) {
   cluster.SetConfig(metadata::ConfigResourceType::kTopic, "demo", "min.insync.replicas", "2");
-  // Only 3, which is to go, and 4 have what is acknowledged.
+  // Only broker 4 and broker 3, which is being removed, have the acknowledged records.
   const PartitionRegistration after = Reassigned(Ids({1, 2, 4, 3}), Ids({4}), Ids({3}), Ids({3, 4}));
   EXPECT_EQ(after.isr, Ids({3, 4}));
   EXPECT_EQ(after.removing_replicas, Ids({3}));
 }
 
-TEST_F(ReassignmentTest, IsNotCompleteWhereTheOthersAreOnlyEligible) {
+TEST_F(ReassignmentTest, DoesNotCompleteWhenRemovedReplicaIsOnlyEligible) {
   cluster.SetConfig(metadata::ConfigResourceType::kTopic, "demo", "min.insync.replicas", "2");
-  // 3, which is to go, has just left the ISR: it and 4 alone have what is acknowledged.
+  // Broker 3, which is being removed, has just left the ISR. Only brokers 3 and 4 have the acknowledged
+  // records.
   const PartitionRegistration after = Reassigned(Ids({1, 2, 4, 3}), Ids({4}), Ids({3}), Ids({4}));
   EXPECT_EQ(after.isr, Ids({4}));
   EXPECT_EQ(after.removing_replicas, Ids({3}));
 }
 
-TEST_F(AlterPartitionTest, CompletionMayCostTheLeaderItsPlace) {
+TEST_F(AlterPartitionTest, CompletedReassignmentReplacesRemovedLeader) {
   PartitionRegistration partition = cluster.Partition("demo");
   partition.isr = Ids({1, 2});
   partition.removing_replicas = Ids({1});

@@ -3,8 +3,8 @@
 namespace dohle::controller {
 namespace {
 
-// org.apache.kafka.common.protocol.Errors of 4.3.1, those that the controller answers without a text of its
-// own.
+// Returns the message from org.apache.kafka.common.protocol.Errors in Kafka 4.3.1. Only the errors for which
+// the controller has no message of its own are listed.
 std::string_view StandardMessage(ErrorCode error) {
   switch (error) {
     case ErrorCode::kUnknownTopicOrPartition:

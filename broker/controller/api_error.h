@@ -1,4 +1,5 @@
-// An error as an answer carries it: Kafka's code and the message that its clients know.
+// ApiError is an error as it appears in a response: a Kafka error code and an optional message for the
+// client.
 #pragma once
 
 #include <optional>
@@ -18,7 +19,7 @@ struct ApiError {
   std::optional<std::string> message;
 
   ApiError() = default;
-  // With Kafka's standard message for that code.
+  // Uses Kafka's standard message for `error` if api_error.cc lists one. Otherwise there is no message.
   explicit ApiError(ErrorCode error);
   ApiError(ErrorCode error, std::string text) : code(error), message(std::move(text)) {}
 
@@ -30,7 +31,7 @@ struct ApiError {
 // quotes a name or a value from the request.
 std::string FitErrorMessage(std::string_view message);
 
-// Puts `error` into the fields of a response or of a part of one.
+// Sets the fields `error_code` and `error_message` of `result`, which is a response or an entry in one.
 template <typename Result>
 void SetError(const ApiError& error, Result* result) {
   result->error_code = kafka::ToCode(error.code);
@@ -41,7 +42,7 @@ void SetError(const ApiError& error, Result* result) {
   }
 }
 
-// «return» from a function that gives an ApiError.
+// Evaluates `expression`, which yields an ApiError, and returns from the enclosing function if it is not OK.
 #define DOHLE_RETURN_IF_API_ERROR(expression)                                                      \
   do {                                                                                             \
     if (::dohle::controller::ApiError api_error = (expression); !api_error.ok()) return api_error; \

@@ -24,7 +24,7 @@ constexpr int16_t kCordonedLogDirs = 30;         // 4.3-IV0
 constexpr size_t kMaxLoggedClusterIdBytes = 100;
 
 bool IsReserved(const DirectoryId& id) {
-  // The first hundred ids have meanings of their own (KIP-858).
+  // The first 100 IDs are reserved for special meanings (KIP-858).
   const auto& bytes = id.bytes();
   return std::all_of(bytes.begin(), bytes.end() - 1, [](uint8_t b) { return b == 0; }) && bytes.back() < 100;
 }
@@ -50,7 +50,7 @@ ApiError CheckDirectories(const MetadataImage& image, const kafka::BrokerRegistr
   return ApiError();
 }
 
-// Every finalized feature must lie in what the broker supports.
+// The broker must support the finalized level of every feature.
 ApiError CheckFeatures(const MetadataImage& image, const SupportedFeatures& features) {
   if (!features.contains(metadata::kMetadataVersion)) {
     return ApiError(ErrorCode::kInvalidRegistration, "Request features do not contain 'metadata.version'");
@@ -70,8 +70,9 @@ ApiError CheckFeatures(const MetadataImage& image, const SupportedFeatures& feat
   return ApiError();
 }
 
-// The broker of this very node, with a directory that was its own before, holds the lock of that directory:
-// who was registered is gone for certain, so it need not wait for the end of a session.
+// Returns whether the broker runs in this controller's own process and has one of its previous directories.
+// It then holds the lock on that directory, which proves that the previous process has exited. The
+// registration need not wait for the old session to expire.
 bool IsRestartOfOurs(const DecisionContext& context, const kafka::BrokerRegistrationRequest& request,
                      const BrokerRegistration& existing) {
   if (existing.id != context.config.node_id) return false;
@@ -111,7 +112,7 @@ ApiError CheckRegistration(const DecisionContext& context, const BrokerHeartbeat
   return CheckFeatures(context.image, metadata::ToFeatures(request.features));
 }
 
-// What the broker's previous incarnation left behind. False: there is more.
+// Removes the broker's previous incarnation from the partitions. Returns false if the batch is full.
 bool AppendShutdown(const DecisionContext& context, NodeId broker, bool clean, RecordList* records) {
   BrokerChange change;
   if (context.image.features.elr_enabled() && !clean) {
@@ -138,7 +139,8 @@ State CurrentState(const BrokerRegistration& broker) {
   return broker.in_controlled_shutdown ? State::kControlledShutdown : State::kUnfenced;
 }
 
-// It is to be taken out of the registration before anybody counts upon the replicas there.
+// Returns whether the heartbeat reports a failed directory that the registration still lists as online. The
+// broker stays fenced until that is recorded, so that no replica in this directory is elected.
 bool TellsOfFailure(const BrokerRegistration& broker, const std::vector<DirectoryId>& offline) {
   return std::any_of(offline.begin(), offline.end(), [&](const DirectoryId& id) {
     return std::find(broker.log_dirs.begin(), broker.log_dirs.end(), id) != broker.log_dirs.end();
@@ -188,7 +190,7 @@ bool AppendUnfencing(const DecisionContext& context, const BrokerRegistration& b
   return AppendLeaderAndIsrUpdates(context, change, Concerned::kLeaderless, broker.id, records);
 }
 
-// Directories that failed: their replicas leave the ISRs (KIP-858).
+// Removes the replicas in failed directories from their ISRs (KIP-858). Returns false if the batch is full.
 bool AppendOfflineDirectories(const DecisionContext& context, const BrokerRegistration& broker,
                               const std::vector<DirectoryId>& offline, RecordList* records) {
   std::vector<DirectoryId> online;
@@ -248,7 +250,7 @@ ErrorCode CheckHeartbeat(const DecisionContext& context, const kafka::BrokerHear
 
 void AppendTransition(const DecisionContext& context, const BrokerRegistration& broker, State next,
                       HeartbeatDecision* decision) {
-  // In controlled shutdown it goes on until the last leader has moved.
+  // A controlled shutdown is repeated on every heartbeat until the last leadership has moved.
   if (next == CurrentState(broker) && next != State::kControlledShutdown) return;
   switch (next) {
     case State::kFenced:
@@ -267,7 +269,7 @@ void AppendTransition(const DecisionContext& context, const BrokerRegistration& 
 
 }  // namespace
 
-// ---- heartbeats
+// ---- Heartbeats
 
 void BrokerHeartbeats::Reset(const MetadataImage& image, int64_t now_ms, NodeId silent, int64_t silent_ms) {
   brokers_.clear();
@@ -330,7 +332,7 @@ bool BrokerHeartbeats::MovesSeenByAll(const MetadataImage& image, NodeId broker)
   });
 }
 
-// ---- decisions
+// ---- Decisions
 
 Decision<kafka::BrokerRegistrationResponse> RegisterBroker(const DecisionContext& context,
                                                            const BrokerHeartbeats& heartbeats,
@@ -340,7 +342,7 @@ Decision<kafka::BrokerRegistrationResponse> RegisterBroker(const DecisionContext
   const BrokerRegistration* existing = context.image.cluster.Broker(id);
   const ApiError error = CheckRegistration(context, heartbeats, request, existing);
   if (!error.ok()) {
-    // The response has no place for the message.
+    // The reason is logged, because the response has no field for a message.
     log::LimitedWarning("controller", "refused the registration of broker {}: {} ({})", id.value(),
                         Name(error.code), error.message.value_or(""));
     decision.response.error_code = kafka::ToCode(error.code);
@@ -358,7 +360,8 @@ Decision<kafka::BrokerRegistrationResponse> RegisterBroker(const DecisionContext
     broker.in_controlled_shutdown = existing->in_controlled_shutdown;
     broker.epoch = existing->epoch;
   } else {
-    // Of a broker that was unregistered nothing is known any more: its id may have come with another disk.
+    // If the broker was unregistered, its ID may now belong to a node with another disk. That counts as an
+    // unclean shutdown.
     const bool same_disk =
         existing != nullptr && existing->epoch == BrokerEpoch(request.previous_broker_epoch);
     const bool clean = same_disk || !g_rules.unclean_stop_counts;
@@ -481,7 +484,7 @@ ApiError RegisterController(const DecisionContext& context,
     feature.max_supported_version = supported.max_supported_version;
   }
   records->push_back({std::move(record), 0});
-  // A node that is a broker, too, is back when it is one again.
+  // If the node is also a broker, its permit ends only when the broker registers again.
   const NodeId id(request.controller_id);
   const metadata::ControllerRegistration* before = context.image.cluster.controllers.Find(id);
   const bool restarted = before != nullptr && before->incarnation_id != request.incarnation_id;

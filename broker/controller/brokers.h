@@ -1,5 +1,6 @@
-// The life of brokers as the controller sees it: registration, heartbeat, fencing, shutdown (KIP-631,
-// KIP-841, KIP-858, KIP-966), as pure decisions; who was heard when is BrokerHeartbeats.
+// Decides the lifecycle of brokers: registration, heartbeats, fencing and controlled shutdown (KIP-631,
+// KIP-841, KIP-858, KIP-966). It also decides the registration of controllers. The functions are pure, and
+// BrokerHeartbeats holds the only state that is not in the metadata image.
 #pragma once
 
 #include <map>
@@ -16,30 +17,39 @@
 
 namespace dohle::controller {
 
-// When each broker was heard, by monotonic milliseconds: it isn't in the log, a new controller begins anew.
-// A broker has a session from its first heartbeat on, for the session time-out after its last one.
+// BrokerHeartbeats tracks the session of each broker. A session begins with the first heartbeat and expires
+// one session timeout after the last one. This state is not in the metadata log, so a new active controller
+// starts afresh.
+//
+// All times are milliseconds on the monotonic clock. This class is not thread-safe.
 class BrokerHeartbeats {
  public:
   explicit BrokerHeartbeats(int64_t session_timeout_ms) : session_timeout_ms_(session_timeout_ms) {}
 
-  // A controller that becomes active takes everybody who isn't fenced as heard just now; `silent`, the one
-  // before it, as heard `silent_ms` ago, but no longer than a quarter of a session.
+  // Starts a new session for every unfenced broker. Call it when this controller becomes active. `silent` is
+  // the previous active controller, which has already been unresponsive for `silent_ms`. If that node is also
+  // a broker, its session is shortened by this time, but by at most a quarter of the session timeout.
   void Reset(const MetadataImage& image, int64_t now_ms, NodeId silent = kNoNode, int64_t silent_ms = 0);
-  // A new registration: an incarnation that wasn't heard yet, or the one that was there before.
+  // Records a registration. If `new_incarnation` is true, the state of the previous process is discarded.
   void Register(NodeId broker, bool new_incarnation);
   void Remove(NodeId broker) { brokers_.erase(broker); }
+  // Records a heartbeat. `metadata_offset` is the last offset of the metadata log that the broker has
+  // applied.
   void Touch(NodeId broker, int64_t metadata_offset, int64_t now_ms);
-  // Its process has ended, or has been told to: nobody waits for the end of its session.
+  // Ends the session of a broker that has exited or has been allowed to shut down. A new process can then
+  // register without waiting for the timeout.
   void EndSession(NodeId broker);
   bool HasValidSession(NodeId broker, int64_t now_ms) const;
-  // Unfenced brokers of `image` that were not heard for the session time-out.
+  // Returns the brokers that are unfenced in `image` but have no valid session.
   std::vector<NodeId> Stale(const MetadataImage& image, int64_t now_ms) const;
-  // When the first of the unfenced brokers of `image` becomes stale if it isn't heard again.
+  // Returns the time at which the next session of an unfenced broker expires, or nullopt if there is no such
+  // session.
   std::optional<int64_t> NextStaleMs(const MetadataImage& image) const;
 
-  // Leaders were moved away from a broker that wants to shut down: it may do so once every other active
-  // broker has read the metadata log up to `offset`, the last of these records.
+  // Records that a controlled shutdown has moved leaderships away from `broker`. `offset` is the last record
+  // of these changes.
   void MovedLeaders(NodeId broker, Offset offset);
+  // Returns whether all other active brokers have applied these changes, so that `broker` may shut down.
   bool MovesSeenByAll(const MetadataImage& image, NodeId broker) const;
 
  private:
@@ -53,7 +63,9 @@ class BrokerHeartbeats {
   std::map<NodeId, State> brokers_;
 };
 
-// Accepts the registration and says what it means. The broker epoch is the offset of the first record.
+// Validates a broker's registration. A new incarnation is first removed from the ISRs, and also from the
+// eligible leader replicas if it did not shut down cleanly. Its broker epoch is the offset of the first
+// record of the batch that contains the registration.
 Decision<kafka::BrokerRegistrationResponse> RegisterBroker(const DecisionContext& context,
                                                            const BrokerHeartbeats& heartbeats,
                                                            const kafka::BrokerRegistrationRequest& request);
@@ -61,28 +73,37 @@ Decision<kafka::BrokerRegistrationResponse> RegisterBroker(const DecisionContext
 struct HeartbeatDecision {
   RecordList records;
   kafka::BrokerHeartbeatResponse response;
-  bool more = false;           // as Decision::more
-  bool moves_leaders = false;  // MovedLeaders with the last of the records
-  // The broker is unfenced, and partitions without a leader are left: ElectForLeaderless.
+  bool more = false;  // Has the same meaning as Decision::more.
+  // If true, the caller must pass the offset of the last record to BrokerHeartbeats::MovedLeaders().
+  bool moves_leaders = false;
+  // True if the broker was unfenced, but the resulting elections did not fit into one batch. The caller must
+  // then run ElectForLeaderless().
   bool leaderless_left = false;
 };
-// `registration_offset`: where the broker's registration stands; it is unfenced once it has read that far.
+// Decides whether a heartbeat fences, unfences or shuts down the broker, and records its offline and cordoned
+// log directories. `registration_offset` is the offset of the broker's registration record. The broker is
+// unfenced only after it has applied that record.
 HeartbeatDecision DecideHeartbeat(const DecisionContext& context, const BrokerHeartbeats& heartbeats,
                                   Offset registration_offset, const kafka::BrokerHeartbeatRequest& request);
 
-// A broker that is gone leaves every ISR and is fenced. Returns false if not all fits into one batch: it is
-// fenced by the last one, so whoever takes over in between begins again.
+// Appends the records that remove `broker` from all ISRs and fence it. Returns false if they do not fit into
+// one batch, and the caller must then call it again after the write. The fencing record comes last, so that a
+// new controller repeats the work if the current one fails halfway.
 [[nodiscard]] bool FenceBroker(const DecisionContext& context, NodeId broker, RecordList* records);
 
-// UnregisterBroker: nothing but the error if there is no such broker.
+// Removes `broker` from all ISRs and deletes its registration. Responds with BROKER_ID_NOT_REGISTERED if
+// there is no such broker.
 Decision<kafka::UnregisterBrokerResponse> UnregisterBroker(const DecisionContext& context, NodeId broker);
 
-// The request that a controller of `config` registers itself with, if `image` doesn't have it like that.
+// Returns the request that registers the controller with `config`. Returns nullopt if `image` already has an
+// identical registration, or if its metadata.version does not support controller registrations.
 std::optional<kafka::ControllerRegistrationRequest> NeededRegistration(const MetadataImage& image,
                                                                        const ControllerConfig& config);
+// Appends the registration record of a controller (KIP-919). Returns UNSUPPORTED_VERSION if metadata.version
+// is too old.
 ApiError RegisterController(const DecisionContext& context,
                             const kafka::ControllerRegistrationRequest& request, RecordList* records);
-// STALE_BROKER_EPOCH unless `epoch` is that of the current registration.
+// Returns STALE_BROKER_EPOCH unless `broker` is currently registered with `epoch`.
 ApiError CheckBrokerEpoch(const MetadataImage& image, NodeId broker, BrokerEpoch epoch);
 
 }  // namespace dohle::controller

@@ -32,7 +32,8 @@ kafka::BrokerRegistrationRequest Registration(int broker, uint64_t incarnation, 
   return request;
 }
 
-// Brokers 1, 2 and 3 with «demo» on all of them, led by 1, 2 and 3 in turn.
+// Sets up the brokers 1, 2 and 3, and the topic "demo" with three fully replicated partitions. Each broker
+// leads one partition.
 class BrokersTest : public ::testing::Test {
  protected:
   void SetUp() override {
@@ -49,7 +50,7 @@ class BrokersTest : public ::testing::Test {
     request.cordoned_log_dirs.emplace();
     return request;
   }
-  // Decides and does what Controller does with it.
+  // Decides the heartbeat and applies the result as Controller does.
   HeartbeatDecision Heartbeat(const kafka::BrokerHeartbeatRequest& request) {
     HeartbeatDecision decided = DecideHeartbeat(cluster.Context(), heartbeats, kNoOffset, request);
     const NodeId broker(request.broker_id);
@@ -95,7 +96,7 @@ TEST_F(BrokersTest, TheLastInSyncReplicaStaysEligible) {
   EXPECT_TRUE(cluster.Partition("alone").isr.empty());
   EXPECT_EQ(cluster.Partition("alone").elr, Ids({1}));
   EXPECT_EQ(cluster.Partition("alone").last_known_elr, Ids({1}));
-  // Back again: its partition has a leader with the same heartbeat.
+  // The heartbeat that unfences the broker also elects it.
   const HeartbeatDecision decided = Heartbeat(Request(1));
   EXPECT_FALSE(decided.response.is_fenced);
   EXPECT_FALSE(decided.leaderless_left);
@@ -104,7 +105,7 @@ TEST_F(BrokersTest, TheLastInSyncReplicaStaysEligible) {
   EXPECT_TRUE(cluster.Partition("alone").elr.empty());
   EXPECT_TRUE(cluster.Partition("alone").last_known_elr.empty());
   EXPECT_EQ(cluster.Partition("alone").leader_recovery_state, LeaderRecoveryState::kRecovered);
-  // Leaders that others have taken over stay there.
+  // Leaderships that moved to other brokers stay there.
   EXPECT_EQ(cluster.Partition("demo", 0).leader, NodeId(2));
 }
 
@@ -121,7 +122,7 @@ TEST_F(BrokersTest, WithoutElrTheLastInSyncReplicaStaysInTheIsr) {
   EXPECT_EQ(cluster.Partition("alone").leader, NodeId(2));
 }
 
-TEST_F(BrokersTest, AnUncleanElectionTakesWhoeverIsThere) {
+TEST_F(BrokersTest, UncleanElectionPicksAnyLiveReplica) {
   cluster.SetConfig(metadata::ConfigResourceType::kTopic, "demo", "unclean.leader.election.enable", "true");
   PartitionRegistration partition = cluster.Partition("demo", 0);
   partition.isr = Ids({1});
@@ -160,7 +161,7 @@ TEST_F(BrokersTest, LeadersMoveAwayBeforeABrokerShutsDown) {
   EXPECT_FALSE(Broker(1).fenced);
   EXPECT_FALSE(LeadsAny(cluster.image(), NodeId(1)));
   for (int i = 0; i < 3; ++i) EXPECT_FALSE(cluster.Partition("demo", i).InIsr(NodeId(1)));
-  // Until the others know of it.
+  // The broker must wait until the other brokers have applied the changes.
   const int64_t moved = (cluster.next_offset - 1).value();
   heartbeats.Touch(NodeId(2), moved, 0);
   heartbeats.Touch(NodeId(3), moved - 1, 0);
@@ -172,7 +173,7 @@ TEST_F(BrokersTest, LeadersMoveAwayBeforeABrokerShutsDown) {
   EXPECT_TRUE(Broker(1).fenced);
 }
 
-TEST_F(BrokersTest, WhoLeadsNothingShutsDownAtOnce) {
+TEST_F(BrokersTest, BrokerWithoutLeadershipsShutsDownImmediately) {
   cluster.AddBroker(4);
   kafka::BrokerHeartbeatRequest request = Request(4);
   request.want_shut_down = true;
@@ -180,7 +181,7 @@ TEST_F(BrokersTest, WhoLeadsNothingShutsDownAtOnce) {
   EXPECT_TRUE(Broker(4).fenced);
 }
 
-TEST_F(BrokersTest, AFailedDirectoryTakesItsReplicasOut) {
+TEST_F(BrokersTest, FailedDirectoryRemovesItsReplicasFromIsr) {
   cluster.AddBroker(4, /*fenced=*/false, std::nullopt, /*dirs=*/2);
   cluster.AddTopic("two", {Ids({4, 1}), Ids({4, 1})});
   PartitionRegistration second = cluster.Partition("two", 1);
@@ -196,7 +197,8 @@ TEST_F(BrokersTest, AFailedDirectoryTakesItsReplicasOut) {
   EXPECT_TRUE(Heartbeat(request).records.empty());
 }
 
-// It would be elected for what lies there, and nobody else after it.
+// Otherwise the broker would be elected for replicas in the failed directory, and no other replica could take
+// over afterwards.
 TEST_F(BrokersTest, ADirectoryThatFailedBeforeTheFirstHeartbeatLeadsNothing) {
   cluster.AddBroker(4, /*fenced=*/true, std::nullopt, /*dirs=*/2);
   cluster.AddTopic("two", {Ids({4, 1})});
@@ -220,31 +222,31 @@ TEST_F(BrokersTest, CordonedDirectoriesAreRecorded) {
   EXPECT_EQ(Broker(1).cordoned_log_dirs, (std::vector<DirectoryId>{TestCluster::DirectoryOf(1)}));
   EXPECT_TRUE(Heartbeat(request).records.empty());
   const UsableBroker usable = UsableBrokers(cluster.image()).at(0);
-  EXPECT_EQ(usable.id, NodeId(2));  // no new replicas for broker 1
+  EXPECT_EQ(usable.id, NodeId(2));  // Broker 1 gets no new replicas.
   TestCluster old(29);
   old.AddBroker(1);
   EXPECT_TRUE(DecideHeartbeat(old.Context(), heartbeats, kNoOffset, request).records.empty());
 }
 
-TEST_F(BrokersTest, AnIdBelongsToWhoWasHeardOfIt) {
+TEST_F(BrokersTest, RejectsNewIncarnationWhileSessionIsValid) {
   heartbeats.Touch(NodeId(1), 0, 0);
   cluster.now_ms = kSessionMs - 1;
   EXPECT_EQ(Register(Registration(1, 77, -1)), ErrorCode::kDuplicateBrokerRegistration);
-  EXPECT_EQ(Register(Registration(1, 1, -1)), ErrorCode::kNone);  // the same incarnation
+  EXPECT_EQ(Register(Registration(1, 1, -1)), ErrorCode::kNone);  // The incarnation is the same.
   EXPECT_EQ(Broker(1).epoch, BrokerEpoch(10));
   EXPECT_FALSE(Broker(1).fenced);
   cluster.now_ms = kSessionMs;
   EXPECT_EQ(Register(Registration(1, 77, -1)), ErrorCode::kNone);
   EXPECT_GT(Broker(1).epoch, BrokerEpoch(10));
   EXPECT_TRUE(Broker(1).fenced);
-  // It was told to shut down, or is known to be dead: nobody has to wait.
+  // After a controlled shutdown or a detected crash, a new process can register immediately.
   heartbeats.Touch(NodeId(2), 0, cluster.now_ms);
   EXPECT_EQ(Register(Registration(2, 78, 20)), ErrorCode::kDuplicateBrokerRegistration);
   heartbeats.EndSession(NodeId(2));
   EXPECT_EQ(Register(Registration(2, 78, 20)), ErrorCode::kNone);
 }
 
-TEST_F(BrokersTest, RefusesRegistrationsThatDontFit) {
+TEST_F(BrokersTest, RejectsIncompatibleRegistrations) {
   auto request = Registration(4, 4, -1);
   request.cluster_id = "another";
   EXPECT_EQ(Register(request), ErrorCode::kInconsistentClusterId);
@@ -260,25 +262,25 @@ TEST_F(BrokersTest, RefusesRegistrationsThatDontFit) {
   EXPECT_EQ(Register(Registration(4, 4, -1)), ErrorCode::kNone);
 }
 
-TEST_F(BrokersTest, WhoStoppedUncleanlyIsNotEligibleAnyMore) {
+TEST_F(BrokersTest, UncleanShutdownRemovesBrokerFromElr) {
   cluster.AddTopic("alone", {Ids({1, 2})});
   Fence(2);
   Fence(1);
   ASSERT_EQ(cluster.Partition("alone").elr, Ids({1}));
   ASSERT_EQ(cluster.Partition("alone").last_known_elr, Ids({1}));
   heartbeats.EndSession(NodeId(1));
-  // It kept its epoch over the stop: nothing was lost.
+  // The broker reports its previous epoch, which proves a clean shutdown.
   EXPECT_EQ(Register(Registration(1, 77, 10)), ErrorCode::kNone);
   EXPECT_EQ(cluster.Partition("alone").elr, Ids({1}));
   EXPECT_EQ(Register(Registration(1, 78, -1)), ErrorCode::kNone);
   EXPECT_TRUE(cluster.Partition("alone").elr.empty());
-  // As the last known leader it still is the best there is, and has to recover.
+  // The last known leader is still the best candidate, but the election is unclean.
   Heartbeat(Request(1));
   EXPECT_EQ(cluster.Partition("alone").leader, NodeId(1));
   EXPECT_EQ(cluster.Partition("alone").leader_recovery_state, LeaderRecoveryState::kRecovering);
 }
 
-TEST_F(BrokersTest, TheLastKnownLeaderLeadsOnceItSaysWhereItsReplicaLies) {
+TEST_F(BrokersTest, LastKnownLeaderIsElectedAfterDirectoryAssignment) {
   cluster.AddTopic("alone", {Ids({1})});
   Fence(1);
   heartbeats.EndSession(NodeId(1));
@@ -303,7 +305,7 @@ TEST_F(BrokersTest, TheLastKnownLeaderLeadsOnceItSaysWhereItsReplicaLies) {
   EXPECT_EQ(cluster.Partition("alone").leader_recovery_state, LeaderRecoveryState::kRecovering);
 }
 
-TEST_F(BrokersTest, AnUncleanRestartOfAnUnfencedBrokerCostsItItsLeaders) {
+TEST_F(BrokersTest, UncleanRestartOfUnfencedBrokerMovesItsLeaderships) {
   cluster.now_ms = kSessionMs;
   EXPECT_EQ(Register(Registration(1, 77, -1)), ErrorCode::kNone);
   EXPECT_EQ(cluster.Partition("demo", 0).leader, NodeId(2));
@@ -311,7 +313,7 @@ TEST_F(BrokersTest, AnUncleanRestartOfAnUnfencedBrokerCostsItItsLeaders) {
   EXPECT_TRUE(Broker(1).fenced);
 }
 
-TEST_F(BrokersTest, AnUnregisteredBrokerIsGone) {
+TEST_F(BrokersTest, UnregisterRemovesBroker) {
   auto decision = UnregisterBroker(cluster.Context(), NodeId(1));
   EXPECT_EQ(decision.response.error_code, 0);
   cluster.Replay(decision.records);
@@ -322,7 +324,7 @@ TEST_F(BrokersTest, AnUnregisteredBrokerIsGone) {
   EXPECT_EQ(decision.response.error_message->view(), "Broker ID 1 is not currently registered");
 }
 
-TEST_F(BrokersTest, AnIdThatIsUsedAgainStandsForNothingThatWasWritten) {
+TEST_F(BrokersTest, ReusedBrokerIdIsRemovedFromElr) {
   cluster.AddTopic("alone", {Ids({1, 2})});
   Fence(2);
   Fence(1);
@@ -333,7 +335,7 @@ TEST_F(BrokersTest, AnIdThatIsUsedAgainStandsForNothingThatWasWritten) {
   EXPECT_TRUE(cluster.Partition("alone").elr.empty());
 }
 
-// Who led the quorum before was silent already when another controller was elected.
+// The previous leader of the quorum was already unresponsive before the new controller was elected.
 TEST_F(BrokersTest, TheFormerControllersSessionEndsSooner) {
   heartbeats.Reset(cluster.image(), 10'000, NodeId(2), 2000);
   EXPECT_EQ(heartbeats.Stale(cluster.image(), 10'000 + kSessionMs - 2000), (std::vector<NodeId>{NodeId(2)}));
@@ -342,7 +344,7 @@ TEST_F(BrokersTest, TheFormerControllersSessionEndsSooner) {
   EXPECT_TRUE(heartbeats.Stale(cluster.image(), 10'000 + kSessionMs / 2).empty()) << "it may be there yet";
 }
 
-TEST_F(BrokersTest, KnowsWhoBecomesStaleAndWhen) {
+TEST_F(BrokersTest, ReportsExpiredSessionsAndNextExpiry) {
   EXPECT_EQ(heartbeats.NextStaleMs(cluster.image()), kSessionMs);
   heartbeats.Touch(NodeId(1), 0, 100);
   heartbeats.Touch(NodeId(2), 0, 200);

@@ -20,7 +20,7 @@ using metadata::ConfigResourceType;
 constexpr std::string_view kMinIsr = "min.insync.replicas";
 constexpr size_t kMaxValueBytes = 32767;
 
-// A resource that is to be changed must exist.
+// Returns an error if `resource` is a topic or a node that does not exist.
 ApiError CheckExists(const MetadataImage& image, const ConfigResource& resource) {
   if (resource.type == ConfigResourceType::kTopic) {
     if (image.topics.Find(resource.name) != nullptr) return ApiError();
@@ -43,7 +43,7 @@ VersionedRecord ConfigRecord(const ConfigResource& resource, std::string_view na
                              std::optional<std::string> value) {
   kafka::ConfigRecord record;
   record.resource_type = static_cast<int8_t>(resource.type);
-  // Owned: the records may outlive the operations that they come from.
+  // The strings are copied, because the record may outlive the operation.
   record.resource_name = std::string(resource.name);
   record.name = std::string(name);
   if (value.has_value()) {
@@ -54,7 +54,7 @@ VersionedRecord ConfigRecord(const ConfigResource& resource, std::string_view na
   return {std::move(record), 0};
 }
 
-// A permit is one broker's.
+// A permit must name one existing node. It cannot be a cluster-wide default.
 ApiError CheckPermitChange(const DecisionContext& context, const ConfigResource& resource,
                            std::string_view until_ms) {
   if (resource.name.empty()) {
@@ -73,7 +73,7 @@ bool AsksForPermit(const RecordList& records) {
   });
 }
 
-// Which values a resource will have, checked.
+// Validates the configuration that `resource` will have after `changes`.
 ApiError Validate(const DecisionContext& context, const ConfigResource& resource, const RecordList& changes,
                   bool newly_created) {
   const ConfigMap& existing = context.image.configs.Find(resource.type, resource.name);
@@ -82,7 +82,7 @@ ApiError Validate(const DecisionContext& context, const ConfigResource& resource
   for (const VersionedRecord& change : changes) {
     const auto& record = std::get<kafka::ConfigRecord>(change.record);
     if (elr && resource.type == ConfigResourceType::kBroker && record.name.view() == kMinIsr) {
-      // KIP-966: with eligible leaders, all brokers must agree on the minimum.
+      // With eligible leader replicas, all brokers must use the same minimum (KIP-966).
       if (!resource.name.empty()) {
         return ApiError(ErrorCode::kInvalidConfig,
                         "Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
@@ -138,7 +138,8 @@ ApiError NewValue(const DecisionContext& context, const ConfigResource& resource
   return ApiError();
 }
 
-// Both requests name resources in the same way: what is wrong with that, before anything is decided.
+// Validates the type and the name of a resource in an AlterConfigs or IncrementalAlterConfigs request.
+// `times` counts how often the request names each resource.
 template <typename Resource>
 std::optional<ApiError> NamingProblem(const Resource& resource, const std::map<ConfigResource, int>& times) {
   switch (static_cast<ConfigResourceType>(resource.resource_type)) {
@@ -204,7 +205,7 @@ class AlterationBudget {
   size_t name_bytes_ = kMaxBatchBytes;
 };
 
-// Runs `alter(resource, records)` for each well-named resource.
+// Calls `alter(resource, named, records)` for each resource that has a valid type and name.
 template <typename Response, typename Request, typename Alter>
 Decision<Response> ForEachResource(const DecisionContext& context, const Request& request, Alter&& alter) {
   Decision<Response> decision;
@@ -225,7 +226,7 @@ Decision<Response> ForEachResource(const DecisionContext& context, const Request
     ApiError error = affordable ? alter(resource, named, &records) : TooManyRecords();
     if (error.ok() && decision.records.size() + records.size() > kMaxRecordsPerRequest)
       error = TooManyRecords();
-    // Each must see the one before.
+    // A permit is checked against the image, so a second permit in the same request would not see the first.
     if (error.ok() && AsksForPermit(records) && std::exchange(has_permit, true))
       error = ApiError(ErrorCode::kInvalidRequest, "One restart permit at a time can be asked for.");
     if (error.ok()) std::move(records.begin(), records.end(), std::back_inserter(decision.records));
@@ -266,8 +267,8 @@ ApiError AlterResource(const DecisionContext& context, const ConfigResource& res
     if (const auto found = existing.find(operation.name); found != existing.end()) current = found->second;
     std::optional<std::string> value = current;
     DOHLE_RETURN_IF_API_ERROR(NewValue(context, resource, operation, &value));
-    // KAFKA-14136: a broker's setting is written even if it stays the same, so that it is loaded again (key
-    // stores that changed on disk).
+    // A broker's setting is written even if it is unchanged, so that the broker reloads files such as key
+    // stores (KAFKA-14136).
     if (value != current || resource.type == ConfigResourceType::kBroker) {
       changes.push_back(ConfigRecord(resource, operation.name, std::move(value)));
     }
@@ -281,10 +282,10 @@ Decision<kafka::IncrementalAlterConfigsResponse> IncrementalAlterConfigs(
     const DecisionContext& context, const kafka::IncrementalAlterConfigsRequest& request) {
   return ForEachResource<kafka::IncrementalAlterConfigsResponse>(
       context, request, [&](const auto& resource, const ConfigResource& named, RecordList* records) {
-        std::map<std::string, ConfigOperation> by_name;  // the last of a name counts
+        std::map<std::string, ConfigOperation> by_name;  // If a name is repeated, the last operation wins.
         for (const auto& config : resource.configs) {
           if (config.config_operation < 0 || config.config_operation > 3) {
-            ApiError unknown;  // Kafka's answer: it says nothing more
+            ApiError unknown;  // Apache Kafka sends no message in this case.
             unknown.code = ErrorCode::kUnknownServerError;
             return unknown;
           }
@@ -320,7 +321,7 @@ Decision<kafka::AlterConfigsResponse> AlterConfigs(const DecisionContext& contex
             changes.push_back(ConfigRecord(named, name, value));
         }
         for (const auto& [name, value] : existing) {
-          // Whoever replaces all settings means those that people make.
+          // A restart permit is not a user's setting, so replacing all settings does not delete it.
           if (!wanted.contains(name) && name != kRestartPermit)
             changes.push_back(ConfigRecord(named, name, std::nullopt));
         }

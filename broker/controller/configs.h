@@ -1,4 +1,4 @@
-// Altering dynamic configurations, as pure decisions (KIP-133, KIP-339).
+// Decides changes of dynamic configurations (KIP-133, KIP-339). The functions are pure.
 #pragma once
 
 #include <string>
@@ -21,16 +21,19 @@ struct ConfigOperation {
   std::string value;
 };
 
-// All operations of one resource, or none: appends their records. `newly_created`: the resource comes to be
-// in the same batch, so it need not exist.
+// Validates `operations` and appends their records. Nothing is appended if any operation is invalid. If
+// `newly_created` is true, the resource is being created in the same batch and need not exist yet.
 ApiError AlterResource(const DecisionContext& context, const metadata::ConfigResource& resource,
                        const std::vector<ConfigOperation>& operations, bool newly_created,
                        RecordList* records);
 
-// A new min.insync.replicas makes nobody eligible who wasn't under it (KIP-966): appends the records that say
-// so.
+// Appends a ClearElrRecord for every change of min.insync.replicas in `records`. Replicas that were eligible
+// leaders under the old value may not be eligible under the new one (KIP-966). Does nothing if eligible
+// leader replicas are disabled.
 void AppendClearElr(const DecisionContext& context, RecordList* records);
 
+// These functions accept or reject each resource independently. AlterConfigs replaces all settings of a
+// resource, except for a restart permit.
 Decision<kafka::IncrementalAlterConfigsResponse> IncrementalAlterConfigs(
     const DecisionContext& context, const kafka::IncrementalAlterConfigsRequest& request);
 Decision<kafka::AlterConfigsResponse> AlterConfigs(const DecisionContext& context,

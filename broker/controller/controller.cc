@@ -45,8 +45,8 @@ bool SetsUncleanElection(const RecordList& records) {
   });
 }
 
-// Where the broker's registration stands. Of one from before this controller's time the broker epoch tells:
-// the offset of the first record of its batch.
+// Returns the offset of the broker's registration record. If an earlier controller wrote the record, this
+// falls back to the broker epoch, which is the offset of the first record in the same batch.
 Offset RegistrationOffset(const ControllerState& state, const MetadataImage& image, NodeId broker) {
   const auto known = state.registration_offsets.find(broker);
   if (known != state.registration_offsets.end()) return known->second;
@@ -54,7 +54,7 @@ Offset RegistrationOffset(const ControllerState& state, const MetadataImage& ima
   return registered == nullptr ? kNoOffset : Offset(registered->epoch.value());
 }
 
-// Elections for whatever nobody leads, now.
+// Elects leaders for the leaderless partitions immediately.
 env::Task<void> ElectNow(ControllerState* state) {
   ResponseDecision<NoResponse> decide = [](const DecisionContext& context) {
     Elections elections = ElectForLeaderless(context);
@@ -63,11 +63,11 @@ env::Task<void> ElectNow(ControllerState* state) {
     decision.more = elections.more;
     return decision;
   };
-  // Whoever is active next looks for them, too.
+  // A failure is harmless, because the active controller also runs these elections periodically.
   (void)co_await Run<NoResponse>(state, std::move(decide));
 }
 
-// Of the metadata quorum, if this node leads it.
+// Returns the voters of the metadata quorum. Their progress is only known if this node is the leader.
 std::vector<VoterState> VotersOf(const ControllerState& state) {
   const metadata::QuorumDescription quorum = state.log.Describe();
   const int64_t caught_up_ms = state.env.clock.WallTimeMs() - kVoterLagLimitMs;
@@ -101,7 +101,7 @@ env::Task<StatusOr<Response>> RunForClient(ControllerState* state, size_t elemen
   co_return co_await Run<Response>(state, std::move(in_turn));
 }
 
-// What changed may allow elections that weren't possible before.
+// Does the same as RunForClient(), and then runs elections if unclean.leader.election.enable was changed.
 template <typename Response>
 env::Task<StatusOr<Response>> RunThenElect(ControllerState* state, size_t elements,
                                            ResponseDecision<Response> decide) {
@@ -154,7 +154,7 @@ Controller::Controller(ControllerConfig config, metadata::MetadataLog& log, cons
     : state_(std::make_unique<ControllerState>(std::move(config), log, validator, env)) {}
 Controller::~Controller() = default;
 
-// ---- topics
+// ---- Topics
 
 env::Task<StatusOr<kafka::CreateTopicsResponse>> Controller::CreateTopics(
     const kafka::CreateTopicsRequest& request) {
@@ -181,7 +181,7 @@ env::Task<StatusOr<kafka::ElectLeadersResponse>> Controller::ElectLeaders(
       [&request](const DecisionContext& context) { return controller::ElectLeaders(context, request); });
 }
 
-// ---- configs and features
+// ---- Configurations and features
 
 env::Task<StatusOr<kafka::IncrementalAlterConfigsResponse>> Controller::IncrementalAlterConfigs(
     const kafka::IncrementalAlterConfigsRequest& request) {
@@ -204,7 +204,7 @@ env::Task<StatusOr<kafka::UpdateFeaturesResponse>> Controller::UpdateFeatures(
   std::vector<NodeId> voters;
   const metadata::QuorumDescription quorum = state_->log.Describe();
   for (const raft::Voter& voter : quorum.voter_set.voters) voters.push_back(voter.key.id);
-  // The rest isn't touched if that can't be done.
+  // The kraft.version upgrade is validated first, so that no other feature changes if it is impossible.
   const std::optional<int16_t> raise = KraftVersionToRaise(*state_->log.cache().Current(), request, version);
   Status raised;
   if (raise) raised = co_await state_->log.RaiseKraftVersion(*raise, /*validate_only=*/true);
@@ -265,7 +265,7 @@ env::Task<StatusOr<kafka::ListPartitionReassignmentsResponse>> Controller::ListP
       });
 }
 
-// ---- brokers
+// ---- Brokers
 
 env::Task<StatusOr<kafka::BrokerRegistrationResponse>> Controller::RegisterBroker(
     const kafka::BrokerRegistrationRequest& request) {
@@ -334,7 +334,7 @@ env::Task<StatusOr<kafka::ControllerRegistrationResponse>> Controller::RegisterC
       error = ApiError(ErrorCode::kInvalidRegistration, "Too many controllers are registered.");
     }
     if (error.ok()) error = controller::RegisterController(context, request, &decision.records);
-    // As Apache: success has the empty message that is the field's default, not null.
+    // As in Apache Kafka, a successful response keeps the default empty message instead of null.
     if (!error.ok()) SetError(error, &decision.response);
     return decision;
   });
@@ -357,7 +357,7 @@ env::Task<StatusOr<kafka::AllocateProducerIdsResponse>> Controller::AllocateProd
     if (!stale.ok()) {
       decision.response.error_code = kafka::ToCode(stale.code);
     } else if (first > INT64_MAX - kProducerIdBlock) {
-      // Kafka: «Exhausted all producerIds …»
+      // The producer IDs are exhausted. Apache Kafka returns the same code.
       decision.response.error_code = kafka::ToCode(ErrorCode::kUnknownServerError);
     } else {
       kafka::ProducerIdsRecord record;
@@ -372,7 +372,7 @@ env::Task<StatusOr<kafka::AllocateProducerIdsResponse>> Controller::AllocateProd
   });
 }
 
-// ---- quorum
+// ---- Quorum
 
 kafka::DescribeQuorumResponse Controller::DescribeQuorum(const kafka::DescribeQuorumRequest& request) const {
   using Response = kafka::DescribeQuorumResponse;
@@ -405,7 +405,7 @@ kafka::DescribeQuorumResponse Controller::DescribeQuorum(const kafka::DescribeQu
         known = false;
         continue;
       }
-      // Only the leader knows who follows.
+      // Only the leader knows the progress of the replicas.
       if (quorum.leader_id != state_->config.node_id) {
         const ApiError elsewhere(ErrorCode::kNotLeaderOrFollower);
         SetError(elsewhere, &partition);

@@ -1,14 +1,19 @@
-// Controller: the active controller of the cluster. Every operation takes the request of Kafka's API and
-// returns its response: it decides by pure functions over the newest image (topics.h, configs.h, …), appends
-// the records as one batch and answers when they are committed and published. Error codes and messages are
-// Kafka's.
+// Controller implements the active controller of the cluster. Each operation takes a Kafka request and
+// returns the response. It computes the records with pure functions of the newest image (see topics.h,
+// configs.h and their siblings), appends them to the metadata log, and responds when they are committed and
+// published. The error codes and messages match those of Apache Kafka.
 //
-// Any executor, from outside of every lane; its own state lives in the metadata lane. A request must outlive
-// the call; the response may borrow from the request, and from nothing else. A status other than OK means
-// that the whole request failed: kUnavailable = not the active controller or the log failed (NOT_CONTROLLER).
+// The operations may be called on any executor, but not from inside a lane. The controller's own state is
+// guarded by the metadata lane. A request must outlive the returned task. The response may refer to strings
+// in the request, but to nothing else.
 //
-// Authorization, quotas and throttling are the caller's: it filters the request first. So are the returned
-// configs of CreateTopics (synonyms and defaults are server knowledge): they are left null.
+// A status other than OK means that the whole request failed. kUnavailable corresponds to NOT_CONTROLLER:
+// this node is not the active controller, or the log cannot be written. kInvalidArgument means that the
+// request is too large.
+//
+// The caller is responsible for authorization, quotas and throttling, and filters the request beforehand. It
+// also fills in the configurations in a CreateTopics response, because only the server knows their synonyms
+// and defaults. The controller leaves them null.
 #pragma once
 
 #include <cstdint>
@@ -67,88 +72,97 @@ struct UpdateFeaturesResponse;
 
 namespace dohle::controller {
 
-class ControllerState;  // controller_state.h
+class ControllerState;  // Defined in controller_state.h.
 
-// Knows the configuration names, types and ranges; given by the server. Pure, any thread.
+// Provides the names, types and valid ranges of the configuration properties. The server implements this
+// interface. The methods must be pure and thread-safe.
 class ConfigValidator {
  public:
   virtual ~ConfigValidator() = default;
-  // Nothing if `configs` (all overrides that the resource will have) is valid, else the message that the
-  // client gets with INVALID_CONFIG. `existing` is what it has now.
+  // Returns nullopt if `configs` is valid, or else the message to send with INVALID_CONFIG. `configs` holds
+  // all overrides that the resource will have after the change, and `existing` holds the current ones.
   virtual std::optional<std::string> Validate(const metadata::ConfigResource& resource,
                                               const metadata::ConfigMap& configs,
                                               const metadata::ConfigMap& existing) const = 0;
-  // Whether values of that name are lists, for APPEND and SUBTRACT.
+  // Returns whether the property `name` is a list, which the operations APPEND and SUBTRACT require.
   virtual bool IsList(metadata::ConfigResourceType type, std::string_view name) const = 0;
-  // The list that APPEND and SUBTRACT start from when nothing is set: the default. "" if none.
+  // Returns the default value that APPEND and SUBTRACT modify if the property has no override. Returns an
+  // empty string if there is no default.
   virtual std::string Default(metadata::ConfigResourceType type, std::string_view name) const = 0;
 };
 
+// The static configuration of a controller. The comments name the corresponding Kafka properties.
 struct ControllerConfig {
   NodeId node_id = kNoNode;
   std::string cluster_id;
-  std::string log_dir;                      // holds bootstrap.checkpoint
-  int32_t default_num_partitions = 1;       // num.partitions
-  int16_t default_replication_factor = 1;   // default.replication.factor
-  int32_t default_min_insync_replicas = 1;  // min.insync.replicas, for the record that ELR needs
-  int64_t session_timeout_ms = 9000;        // broker.session.timeout.ms
-  int64_t quorum_fetch_timeout_ms = 2000;   // controller.quorum.fetch.timeout.ms
-  bool unclean_leader_election = false;     // unclean.leader.election.enable of the broker
+  std::string log_dir;                                    // The directory that contains bootstrap.checkpoint.
+  int32_t default_num_partitions = 1;                     // num.partitions
+  int16_t default_replication_factor = 1;                 // default.replication.factor
+  int32_t default_min_insync_replicas = 1;                // min.insync.replicas
+  int64_t session_timeout_ms = 9000;                      // broker.session.timeout.ms
+  int64_t quorum_fetch_timeout_ms = 2000;                 // controller.quorum.fetch.timeout.ms
+  bool unclean_leader_election = false;                   // unclean.leader.election.enable
   int64_t unclean_leader_election_interval_ms = 300'000;  // unclean.leader.election.interval.ms
   bool auto_leader_rebalance = true;                      // auto.leader.rebalance.enable
   int64_t leader_imbalance_check_interval_ms = 300'000;   // leader.imbalance.check.interval.seconds
-  // This controller's own registration.
+  // The incarnation ID and the endpoints with which this controller registers itself.
   Uuid incarnation_id;
   std::vector<metadata::ListenerEndpoint> endpoints;
 };
 
 class Controller {
  public:
-  // All outlive the controller.
+  // `log`, `validator` and `env` must outlive this object.
   Controller(ControllerConfig config, metadata::MetadataLog& log, const ConfigValidator& validator,
              env::Env& env);
   ~Controller();
 
-  // Each time that this node becomes the leader of the metadata quorum, with the epoch in which it leads:
-  // writes what the first leader of a cluster writes (bootstrap transaction) if the log is without metadata,
-  // and this controller's registration if the image lacks it or says otherwise. Every broker counts as heard
-  // just now, but for `former`, who led before: others are elected when it has been silent for the quorum's
-  // fetch time-out. Until it has succeeded, and in every other epoch, the operations fail with kUnavailable.
+  // Makes this node the active controller. Call it each time that the node becomes the leader of the metadata
+  // quorum, with the `epoch` of that leadership. The operations fail with kUnavailable until it has
+  // succeeded, and in every other epoch.
+  //
+  // If the log has no metadata yet, it writes the bootstrap records of a new cluster. It also writes this
+  // controller's registration if that is missing or out of date. Every unfenced broker gets a new session.
+  // The session of `former`, the previous leader of the quorum, is shorter, because that node has probably
+  // been unresponsive for the quorum's fetch timeout already.
   env::Task<Status> Activate(LeaderEpoch epoch, NodeId former = kNoNode);
-  // This node leads no more: operations fail with kUnavailable from here on. Any thread, at once.
+  // Deactivates the controller, so that the operations fail with kUnavailable. It may be called from any
+  // thread and does not block.
   void Resign();
-  // Between Activate and Resign. Any thread.
+  // Returns true between Activate() and Resign(). It may be called from any thread.
   bool is_active() const;
-  // What a controller that isn't active sends to the one that is, whenever `image` differs from it
-  // (ControllerRegistration, KIP-919): nothing if `image` has it, or can't have it by its metadata.version.
-  // Pure, any thread.
+  // Returns the ControllerRegistration request (KIP-919) that a standby controller must send to the active
+  // one. Returns nullopt if the registration in `image` is up to date, or if metadata.version does not
+  // support it. It may be called from any thread.
   std::optional<kafka::ControllerRegistrationRequest> RegistrationFor(
       const metadata::MetadataImage& image) const;
 
-  // ---- topics
+  // ---- Topics
   env::Task<StatusOr<kafka::CreateTopicsResponse>> CreateTopics(const kafka::CreateTopicsRequest& request);
-  // By name or id. Topics of `request` that are unknown get Kafka's errors.
+  // Deletes topics by name or by ID. Unknown topics get an error in the response.
   env::Task<StatusOr<kafka::DeleteTopicsResponse>> DeleteTopics(const kafka::DeleteTopicsRequest& request);
   env::Task<StatusOr<kafka::CreatePartitionsResponse>> CreatePartitions(
       const kafka::CreatePartitionsRequest& request);
   env::Task<StatusOr<kafka::ElectLeadersResponse>> ElectLeaders(const kafka::ElectLeadersRequest& request);
 
-  // ---- partitions
-  // A leader asks for another ISR or says that it has recovered (KIP-497, KIP-841, KIP-903, KIP-966).
-  // `version` of the request: v2 has no broker epochs.
+  // ---- Partitions
+  //
+  // Changes the ISR or the recovery state at the request of a partition's leader (KIP-497, KIP-841, KIP-903,
+  // KIP-966). `version` is the API version of the request. Version 2 has no broker epochs in the ISR.
   env::Task<StatusOr<kafka::AlterPartitionResponse>> AlterPartition(
       const kafka::AlterPartitionRequest& request, int16_t version);
-  // KIP-455. The caller has filtered what ListPartitionReassignments may show.
+  // These methods start, cancel and list reassignments (KIP-455). The caller must already have restricted the
+  // request to the partitions that the client may see.
   env::Task<StatusOr<kafka::AlterPartitionReassignmentsResponse>> AlterPartitionReassignments(
       const kafka::AlterPartitionReassignmentsRequest& request);
   env::Task<StatusOr<kafka::ListPartitionReassignmentsResponse>> ListPartitionReassignments(
       const kafka::ListPartitionReassignmentsRequest& request);
 
-  // ---- configs and features
+  // ---- Configurations and features
   env::Task<StatusOr<kafka::IncrementalAlterConfigsResponse>> IncrementalAlterConfigs(
       const kafka::IncrementalAlterConfigsRequest& request);
   env::Task<StatusOr<kafka::AlterConfigsResponse>> AlterConfigs(const kafka::AlterConfigsRequest& request);
-  // `version` of the request: v0 has other fields.
+  // `version` is the API version of the request. Version 0 uses a different field to allow a downgrade.
   env::Task<StatusOr<kafka::UpdateFeaturesResponse>> UpdateFeatures(
       const kafka::UpdateFeaturesRequest& request, int16_t version);
 
@@ -171,23 +185,29 @@ class Controller {
   env::Task<StatusOr<kafka::AllocateProducerIdsResponse>> AllocateProducerIds(
       const kafka::AllocateProducerIdsRequest& request);
 
-  // A broker says in which of its log directories it keeps which replicas (KIP-858).
+  // Records which log directory holds each replica of a broker (KIP-858).
   env::Task<StatusOr<kafka::AssignReplicasToDirsResponse>> AssignReplicasToDirs(
       const kafka::AssignReplicasToDirsRequest& request);
-  // Fences a broker whose process is known to be dead, without waiting for the end of its session. Nothing
-  // if `epoch` isn't that of its registration any more, or if it is fenced already.
+  // Fences a broker whose process is known to have exited, without waiting for its session to expire. Does
+  // nothing if the broker is already fenced, or if `epoch` is no longer its broker epoch.
   env::Task<Status> FenceBroker(NodeId broker, BrokerEpoch epoch);
 
-  // ---- time
-  // Does what has fallen due by time alone: fences brokers whose session has ended, moves leaders back to
-  // the preferred replicas, elects uncleanly where that is allowed. Returns how long to wait until the next
-  // call; the server calls it in a loop while this controller is active.
+  // ---- Periodic tasks
+  //
+  // Runs the tasks that are due: it fences brokers whose sessions have expired, moves leaderships back to the
+  // preferred replicas, and elects leaders for leaderless partitions, uncleanly where that is enabled.
+  // Returns the time to wait before the next call. The server calls it in a loop while this controller is
+  // active.
   env::Task<StatusOr<absl::Duration>> DoDueWork();
 
-  // Sessions of brokers that ended as they weren't heard, while this controller was active. Any thread.
+  // Returns the number of brokers that this controller has fenced because their sessions expired. It may be
+  // called from any thread.
   int64_t timed_out_sessions() const;
 
-  // ---- quorum. Any thread, at once.
+  // ---- Quorum
+  //
+  // Describes the metadata quorum. It may be called from any thread and does not block. The response has the
+  // error NOT_LEADER_OR_FOLLOWER unless this node leads the quorum.
   kafka::DescribeQuorumResponse DescribeQuorum(const kafka::DescribeQuorumRequest& request) const;
 
  private:

@@ -1,4 +1,5 @@
-// What the operations of the controller share, and how each of them becomes a write of the metadata log.
+// The state that the controller's operations share, and the helper that turns a decision into a write of the
+// metadata log. This header is internal to broker/controller.
 #pragma once
 
 #include <atomic>
@@ -14,7 +15,8 @@
 
 namespace dohle::controller {
 
-// Only touched inside the metadata lane, but for the references and the atomics.
+// The mutable members must only be accessed inside the metadata lane, except for the atomics and
+// `client_requests`.
 class ControllerState {
  public:
   static constexpr int32_t kNotActive = -1;
@@ -38,20 +40,21 @@ class ControllerState {
   metadata::MetadataLog& log;
   const ConfigValidator& validator;
   env::Env& env;
-  // The epoch of the quorum's leader in which the operations are served. Between an election and Activate,
-  // and after Resign, none is.
+  // The leader epoch of the quorum in which this controller is active. It is kNotActive before Activate() and
+  // after Resign().
   std::atomic<int32_t> active_epoch = kNotActive;
   std::atomic<int64_t> timed_out_sessions = 0;
   // This queue is thread-safe and is used outside of the lane.
   const std::shared_ptr<ClientRequestQueue> client_requests = std::make_shared<ClientRequestQueue>();
   BrokerHeartbeats heartbeats;
-  std::map<NodeId, Offset> registration_offsets;  // where each broker's registration record stands
-  // When these are due, by monotonic milliseconds.
+  std::map<NodeId, Offset> registration_offsets;  // The offset of each broker's registration record.
+  // The times of the next preferred leader election and of the next election for leaderless partitions, in
+  // milliseconds on the monotonic clock.
   int64_t next_balance_ms = 0;
   int64_t next_leaderless_ms = 0;
 };
 
-// Records as the log takes them. kInvalidArgument if they are too much for one batch.
+// Encodes `records` for the log. Returns kInvalidArgument if they do not fit into one batch.
 StatusOr<metadata::EncodedRecords> EncodeRecords(const RecordList& records);
 
 // Returns kInternal unless `records` can be decoded and applied to `image`. A record that fails this check
@@ -61,10 +64,10 @@ Status CheckReplayable(const MetadataImage& image, const metadata::EncodedRecord
 template <typename Response>
 using ResponseDecision = absl::AnyInvocable<Decision<Response>(const DecisionContext&)>;
 
-// Where a decision has no response.
+// The response type of a decision that has no response.
 struct NoResponse {};
 
-// One decision on its way through the metadata lane.
+// Holds a decision and its outcome while Run() passes it through the metadata lane.
 template <typename Response>
 struct DecisionStep {
   ResponseDecision<Response> decide;
@@ -72,6 +75,7 @@ struct DecisionStep {
   bool more = false;
   Status problem;
 
+  // Makes the decision and returns its encoded records. On failure, it sets `problem` and returns no records.
   metadata::EncodedRecords Take(ControllerState* state, const metadata::WriteContext& write) {
     if (write.epoch.value() != state->active_epoch.load()) {
       problem = Status(StatusCode::kUnavailable, "this node isn't the active controller");
@@ -87,8 +91,8 @@ struct DecisionStep {
   }
 };
 
-// Runs `decide` in the metadata lane, writes its records, returns its response once they are committed. A
-// decision that says `more` is made again, so others come in between.
+// Runs `decide` in the metadata lane, writes its records, and returns its response once they are committed.
+// If the decision sets `more`, it is run again after the write. Other operations can run in between.
 template <typename Response>
 env::Task<StatusOr<Response>> Run(ControllerState* state, ResponseDecision<Response> decide) {
   auto step = std::make_shared<DecisionStep<Response>>();

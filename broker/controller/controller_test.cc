@@ -47,7 +47,7 @@ class ControllerTest : public ::testing::Test {
     EXPECT_TRUE(response.ok()) << response.status();
     return *std::move(response);
   }
-  // Code and message of the only topic.
+  // Returns the error code and the message for the only topic of `request`.
   std::pair<ErrorCode, std::string> CreateOne(const kafka::CreateTopicsRequest& request) {
     const auto response = Create(request);
     EXPECT_EQ(response.topics.size(), 1u);
@@ -59,7 +59,7 @@ class ControllerTest : public ::testing::Test {
   TestNode node;
 };
 
-TEST_F(ControllerTest, ANewClusterHasWhatFormatDecided) {
+TEST_F(ControllerTest, NewClusterHasFormattedFeatures) {
   const auto& image = node.image();
   EXPECT_EQ(image.features.metadata_version(), 30);
   EXPECT_TRUE(image.features.elr_enabled());
@@ -67,7 +67,8 @@ TEST_F(ControllerTest, ANewClusterHasWhatFormatDecided) {
   EXPECT_EQ(image.configs.Find(metadata::ConfigResourceType::kBroker, "").at("min.insync.replicas"), "1");
   ASSERT_NE(image.cluster.Broker(NodeId(1)), nullptr);
   EXPECT_TRUE(image.cluster.IsActive(NodeId(1)));
-  // LeaderChange, KRaftVersion, Voters, transaction of five, RegisterController: the same place as Kafka's.
+  // The registration has the same offset as in Apache Kafka. It follows LeaderChange, KRaftVersion, Voters, a
+  // transaction of five records, and RegisterController.
   EXPECT_EQ(image.cluster.Broker(NodeId(1))->epoch, BrokerEpoch(9));
   EXPECT_TRUE(image.cluster.controllers.Contains(NodeId(1)));
   ASSERT_FALSE(node.recorder->updates.empty());
@@ -120,7 +121,7 @@ TEST_F(ControllerTest, CreatesGrowsAndDeletesTopics) {
   EXPECT_EQ(removed->responses.at(0).error_code, kafka::ToCode(ErrorCode::kUnknownTopicOrPartition));
 }
 
-TEST_F(ControllerTest, RefusesBadTopicsInKafkasWords) {
+TEST_F(ControllerTest, RejectsInvalidTopicsWithKafkaMessages) {
   using E = ErrorCode;
   using Answer = std::pair<ErrorCode, std::string>;
   EXPECT_EQ(CreateOne(Topics({"a.b"})).first, E::kNone);
@@ -176,7 +177,7 @@ TEST_F(ControllerTest, AltersConfigs) {
   resource.resource_name = "demo";
   auto& config = resource.configs.emplace_back();
   config.name = "cleanup.policy";
-  config.config_operation = 2;  // append
+  config.config_operation = 2;  // APPEND
   config.value = kafka::Text("compact");
   auto response = node.Await(node.controller().IncrementalAlterConfigs(request));
   ASSERT_TRUE(response.ok());
@@ -204,7 +205,7 @@ TEST_F(ControllerTest, AllocatesProducerIdsInBlocks) {
   EXPECT_EQ(stale->error_code, kafka::ToCode(ErrorCode::kStaleBrokerEpoch));
 }
 
-TEST_F(ControllerTest, ARestartKnowsEverything) {
+TEST_F(ControllerTest, RestartRestoresMetadata) {
   Create(Topics({"demo"}, 3));
   const BrokerEpoch epoch = node.image().cluster.Broker(NodeId(1))->epoch;
   EXPECT_FALSE(node.Heartbeat(true).should_shut_down);
@@ -225,7 +226,7 @@ TEST_F(ControllerTest, ARestartKnowsEverything) {
 
 TEST_F(ControllerTest, AfterACrashTheLastLeaderRecovers) {
   Create(Topics({"demo"}));
-  ASSERT_TRUE(node.Stop().ok());  // without a word from the broker
+  ASSERT_TRUE(node.Stop().ok());  // The broker does not shut down first.
   ASSERT_TRUE(node.Begin().ok());
   node.JoinAsBroker(-1);
   const auto* partition = node.image().topics.Partition("demo", PartitionIndex(0));
@@ -233,7 +234,7 @@ TEST_F(ControllerTest, AfterACrashTheLastLeaderRecovers) {
   EXPECT_EQ(partition->leader_recovery_state, metadata::LeaderRecoveryState::kRecovering);
 }
 
-TEST_F(ControllerTest, SnapshotAndLogSayTheSame) {
+TEST_F(ControllerTest, RestoresImageFromSnapshotAndLog) {
   for (int i = 0; i < 50; ++i) Create(Topics({"topic." + std::to_string(i)}, 3));
   const auto taken = node.Await(node.log().TakeSnapshot());
   ASSERT_TRUE(taken.ok()) << taken.status();
@@ -268,7 +269,7 @@ env::Task<void> CreateMany(Controller* controller, int from, std::atomic<int>* l
   if (left->fetch_sub(1) == 1) done->set_value();
 }
 
-TEST_F(ControllerTest, ManyAtOnceFromTwoThreads) {
+TEST_F(ControllerTest, ServesConcurrentRequestsFromTwoThreads) {
   std::atomic<int> left{10};
   std::promise<void> done;
   for (int i = 0; i < 10; ++i) {
@@ -285,7 +286,7 @@ TEST_F(ControllerTest, ManyAtOnceFromTwoThreads) {
     for (const TopicId& id : update.changes.created_topics) EXPECT_TRUE(published.insert(id).second);
   }
   EXPECT_EQ(published.size(), 200u);
-  // Group commit: fewer syncs than writes.
+  // Group commit needs fewer syncs than writes.
   EXPECT_LT(node.recorder->updates.size(), 200u);
 }
 

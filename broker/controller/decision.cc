@@ -33,7 +33,7 @@ TopicRules RulesOf(const DecisionContext& context, const metadata::TopicImage& t
                                                  std::to_string(context.config.default_min_insync_replicas));
   // The value is stored as it was typed, for example " +2". Brokers use the default if it is invalid.
   const int32_t min_isr = ParseJavaInt(JavaTrim(value)).value_or(context.config.default_min_insync_replicas);
-  // The first partition stands for all, as with Kafka.
+  // As in Apache Kafka, the first partition determines the topic's replication factor.
   const metadata::PartitionRegistration* first = topic.Partition(PartitionIndex(0));
   const size_t replication_factor = first == nullptr ? 1 : first->replicas.size();
   return {std::clamp(min_isr, 1, std::max(1, static_cast<int32_t>(replication_factor))),

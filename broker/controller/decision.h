@@ -1,5 +1,5 @@
-// What every decision of the controller gets and gives: pure functions from an image and a request to records
-// and a response.
+// The input and the output that all decisions of the controller share. A decision is a pure function that
+// maps a metadata image and a request to records and a response.
 #pragma once
 
 #include <span>
@@ -15,55 +15,61 @@ using metadata::MetadataImage;
 using metadata::RecordList;
 using metadata::VersionedRecord;
 
-// A voter of the metadata quorum, as the active controller knows it.
+// The state of a voter of the metadata quorum, as the active controller sees it.
 struct VoterState {
   NodeId id = kNoNode;
   bool caught_up = false;
 };
 
 struct DecisionContext {
-  const MetadataImage& image;  // everything appended so far
+  const MetadataImage& image;  // Includes all appended records, whether or not they are committed.
   const ControllerConfig& config;
   const ConfigValidator& validator;
   env::Random& random;
-  Offset next_offset;                       // of the first record of this decision
-  int64_t now_ms = 0;                       // monotonic
-  int64_t wall_ms = 0;                      // since the Unix epoch; for nothing but restart permits
-  std::span<const VoterState> voters = {};  // only where settings are altered
+  // The offset that the first record of this decision will get.
+  Offset next_offset;
+  // The time on the monotonic clock.
+  int64_t now_ms = 0;
+  // The time since the Unix epoch. It is used only for restart permits.
+  int64_t wall_ms = 0;
+  // The voters of the quorum. They are set only for IncrementalAlterConfigs, which checks restart permits.
+  std::span<const VoterState> voters = {};
 
   int16_t metadata_version() const { return image.features.metadata_version(); }
 };
 
-// All records or none become part of the log, as one batch.
+// The result of a decision. The records form one batch, so either all or none of them become part of the log.
 template <typename Response>
 struct Decision {
   RecordList records;
   Response response;
-  // There is more to do than one batch holds: decide again when these are written. The response counts that
-  // comes last.
+  // True if the work did not fit into one batch. The caller must write these records and then decide again.
+  // Only the last response is used.
   bool more = false;
 };
 
-// At most so many records may come from one request (QuorumController.MAX_RECORDS_PER_USER_OP).
+// The largest number of records that one request may produce (QuorumController.MAX_RECORDS_PER_USER_OP).
 inline constexpr size_t kMaxRecordsPerRequest = 10'000;
-// About so many make up one batch of what may be done in steps: each partition on its own.
+// The approximate number of records per batch for work that can be split by partition, such as fencing.
 inline constexpr size_t kMaxRecordsPerBatch = 10'000;
-// A batch has at most so many bytes (KafkaRaftClient.MAX_BATCH_SIZE_BYTES).
+// The largest size of a batch (KafkaRaftClient.MAX_BATCH_SIZE_BYTES).
 inline constexpr size_t kMaxBatchBytes = 8 << 20;
 
-// A topic's setting as the controller sees it: of the topic, else of this node, else of all brokers, else
-// `fallback`, which stands for the static configuration.
+// Returns the value of the property `name` for `topic`. It looks at the topic's overrides, then at the
+// dynamic configuration of this node, and then at the cluster-wide defaults. If none is set, it returns
+// `fallback`, which the caller takes from the static configuration.
 std::string EffectiveTopicConfig(const DecisionContext& context, std::string_view topic,
                                  std::string_view name, std::string fallback);
 bool UncleanElectionEnabled(const DecisionContext& context, std::string_view topic);
-// What a topic's settings mean to elections: looked up once for all of its partitions.
+// The settings of a topic that affect elections. They are looked up once for all of its partitions.
 struct TopicRules {
-  int32_t min_isr = 1;  // min.insync.replicas, at least 1 and at most the topic's replication factor
+  int32_t min_isr = 1;  // min.insync.replicas, clamped between 1 and the topic's replication factor.
   bool unclean_election = false;
 };
 TopicRules RulesOf(const DecisionContext& context, const metadata::TopicImage& topic);
-// The log directory that a new replica on `broker` is given: its only one, or «unassigned» if it has to
-// choose.
+// Returns the log directory for a new replica on `broker`. If the broker has exactly one directory, that is
+// the result. If it has several, the result is kUnassignedDirectory, and the broker chooses one later. If it
+// has registered none, the result is kMigratingDirectory.
 DirectoryId DefaultDirectory(const MetadataImage& image, NodeId broker);
 
 }  // namespace dohle::controller

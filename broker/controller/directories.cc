@@ -24,7 +24,7 @@ ErrorCode AssignOne(const DecisionContext& context, NodeId broker, const Directo
   change.directory = {broker, directory};
   const bool offline = !HasOnlineDirectory(context.image, broker, directory);
   if (offline) {
-    // The replica went where nobody can read it: it leaves the ISR in the same step.
+    // The replica is in an offline directory, so the same record removes it from the ISR.
     metadata::Replicas isr;
     for (const NodeId member : partition->isr) {
       if (member != broker) isr.push_back(member);
@@ -35,7 +35,8 @@ ErrorCode AssignOne(const DecisionContext& context, NodeId broker, const Directo
       return candidate != broker && usual(candidate);
     };
   } else if (partition->leader == kNoNode) {
-    // Whoever is back with another disk may be the only one who can lead, and nothing else would ask soon.
+    // A broker that returned with a new disk may be the only possible leader. It is elected here, because the
+    // next periodic election could be minutes away.
     change.acceptable_leader = [usual = change.acceptable_leader, broker, &context](NodeId candidate) {
       return candidate == broker ? context.image.cluster.IsActive(broker) : usual(candidate);
     };

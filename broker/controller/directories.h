@@ -1,4 +1,5 @@
-// AssignReplicasToDirs (KIP-858), as a pure decision.
+// Decides AssignReplicasToDirs requests, with which a broker reports the log directory of each of its
+// replicas (KIP-858). The function is pure.
 #pragma once
 
 #include "broker/controller/api_error.h"

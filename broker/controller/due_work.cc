@@ -1,4 +1,4 @@
-// What the controller does of itself: brokers that were not heard, leaders that are where they shouldn't be.
+// The periodic tasks of the controller: fencing brokers with expired sessions, and electing leaders.
 #include <algorithm>
 
 #include "broker/controller/controller_state.h"
@@ -9,12 +9,13 @@ namespace dohle::controller {
 namespace {
 
 struct DueWork {
-  int64_t wait_ms = 0;     // until something else is due
-  bool more = false;       // something is due already
-  bool timed_out = false;  // a broker's session
+  int64_t wait_ms = 0;     // The time until the next task is due.
+  bool more = false;       // True if the caller must decide again immediately.
+  bool timed_out = false;  // True if this decision fences a broker whose session expired.
 };
 
-// One piece of what is due, if anything is: then `more`, since the next piece must see what this one changed.
+// Decides at most one task that is due. Each task is a separate write, because the next task must see its
+// changes.
 Decision<DueWork> DecideDueWork(ControllerState* state, const DecisionContext& context) {
   Decision<DueWork> decision;
   const int64_t now_ms = context.now_ms;
@@ -25,7 +26,7 @@ Decision<DueWork> DecideDueWork(ControllerState* state, const DecisionContext& c
     decision.response.more = true;
     return decision;
   }
-  // Its own registration belongs to this when metadata.version rises while it is active.
+  // This controller has to register itself if metadata.version was raised while it was active.
   if (const auto registration = NeededRegistration(context.image, context.config); registration.has_value()) {
     (void)RegisterController(context, *registration, &decision.records);
     decision.response.more = true;
@@ -46,7 +47,7 @@ Decision<DueWork> DecideDueWork(ControllerState* state, const DecisionContext& c
           &state->next_leaderless_ms);
     if (decision.response.more) return decision;
   }
-  // Whoever is heard for the first time while this waits becomes stale after a whole session at the soonest.
+  // A session that begins during the wait cannot expire before a full session timeout has passed.
   int64_t next_ms = std::min(now_ms + context.config.session_timeout_ms, state->next_leaderless_ms);
   if (context.config.auto_leader_rebalance) next_ms = std::min(next_ms, state->next_balance_ms);
   if (const auto next = state->heartbeats.NextStaleMs(context.image)) next_ms = std::min(next_ms, *next);
@@ -64,7 +65,7 @@ env::Task<StatusOr<absl::Duration>> Controller::DoDueWork() {
     };
     const StatusOr<DueWork> done = co_await Run<DueWork>(state, std::move(decide));
     if (!done.ok()) co_return done.status();
-    // Only now is it committed: a write that is refused is tried again.
+    // The timeout is counted only after the commit, because a failed write is retried.
     if (done->timed_out) ++state->timed_out_sessions;
     if (!done->more) co_return absl::Milliseconds(done->wait_ms);
   }

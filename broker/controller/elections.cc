@@ -56,7 +56,8 @@ bool IsConcerned(const PartitionRegistration& partition, Concerned concerned, No
   return false;
 }
 
-// Holds the election that `election(rules)` names wherever `wanted(partition)`.
+// Runs an election for every partition for which `wanted(partition)` is true. `election(rules)` returns the
+// type of the election.
 template <typename Wanted, typename ElectionOf>
 Elections ElectWherever(const DecisionContext& context, Wanted&& wanted, ElectionOf&& election) {
   Elections elections;
@@ -181,7 +182,7 @@ Elections ElectPreferred(const DecisionContext& context) {
       context,
       [&](const PartitionRegistration& partition) {
         const NodeId preferred = partition.preferred_leader();
-        // Most of those that can't lead are told by this alone.
+        // This cheap check excludes most partitions whose preferred replica cannot lead.
         return partition.leader != preferred && context.image.cluster.IsActive(preferred);
       },
       [](const TopicRules&) { return Election::kPreferred; });

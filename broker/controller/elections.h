@@ -1,4 +1,5 @@
-// Who leads after brokers come and go, and ElectLeaders (KIP-460), as pure decisions.
+// Elects partition leaders when brokers join or leave, on a timer, and for ElectLeaders requests (KIP-460).
+// The functions are pure.
 #pragma once
 
 #include "broker/controller/api_error.h"
@@ -11,35 +12,38 @@ namespace dohle::controller {
 Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& context,
                                                    const kafka::ElectLeadersRequest& request);
 
-// A broker's change, for all partitions that it concerns.
+// A change of a broker's state that affects leaders and ISRs. It is not part of the image yet.
 struct BrokerChange {
-  NodeId removed = kNoNode;            // leaves every ISR and leads no more
-  NodeId added = kNoNode;              // counts as active already
-  NodeId stopped_uncleanly = kNoNode;  // leaves ISRs and is no eligible leader either
+  NodeId removed = kNoNode;  // This broker leaves the ISRs and loses its leaderships.
+  NodeId added = kNoNode;    // This broker is treated as active although the image shows it as fenced.
+  NodeId stopped_uncleanly = kNoNode;  // This broker leaves both the ISRs and the eligible leader replicas.
 };
-// Partitions to look at: those where somebody is in the ISR, in the ELR, or those that nobody leads.
+// Selects the partitions to update: those with a given broker in the ISR, those with that broker among the
+// eligible leader replicas (ELR), or those without a leader.
 enum class Concerned : uint8_t { kInIsr, kInElr, kLeaderless };
-// Appends the records of the partitions that change, until there are kMaxRecordsPerBatch `records` in all.
-// `broker` is whose ISR or ELR membership counts. False: there was no room for more; what is appended won't
-// be needed again once it is part of the image.
+// Applies `change` to the partitions that `concerned` and `broker` select, and appends a record for each
+// partition that changes. Returns false if it stopped because `records` reached kMaxRecordsPerBatch. Another
+// call on the resulting image then continues with the remaining partitions.
 [[nodiscard]] bool AppendLeaderAndIsrUpdates(const DecisionContext& context, const BrokerChange& change,
                                              Concerned concerned, NodeId broker, RecordList* records);
-// The same for one partition, whoever is concerned.
+// Applies `change` to one partition, and appends a record if the partition changes.
 void AppendLeaderAndIsrUpdate(const DecisionContext& context, const BrokerChange& change,
                               const TopicRules& rules, const TopicId& topic, PartitionIndex index,
                               const metadata::PartitionRegistration& partition, RecordList* records);
 
-// Elections that nobody asked for. `more`: there are further ones, decide again.
+// The result of elections that the controller starts on a timer. If `more` is true, the limit was reached, and
+// the caller must decide again after the write.
 struct Elections {
   RecordList records;
   bool more = false;
 };
-inline constexpr size_t kMaxElections = 1'000;  // at once, as with Kafka
-// Partitions that another than the preferred replica leads, as far as that one can.
+inline constexpr size_t kMaxElections = 1'000;  // The limit for one decision, as in Apache Kafka.
+// Moves the leadership of each partition back to its preferred replica, if that replica can lead.
 Elections ElectPreferred(const DecisionContext& context);
-// Partitions that nobody leads, as far as somebody can: uncleanly where the topic allows it.
+// Elects leaders for partitions that have none. The election is unclean if necessary and the topic allows it.
 Elections ElectForLeaderless(const DecisionContext& context);
 
+// Returns whether `broker` is the leader of any partition.
 bool LeadsAny(const MetadataImage& image, NodeId broker);
 
 }  // namespace dohle::controller

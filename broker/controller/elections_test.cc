@@ -34,7 +34,7 @@ class ElectionsTest : public ::testing::Test {
     cluster.Replay(elections.records);
     return elections.records.size();
   }
-  // The code for the only partition.
+  // Requests an election for one partition and returns its error code.
   ErrorCode Elect(int8_t type, int index) {
     kafka::ElectLeadersRequest request;
     request.election_type = type;
@@ -53,7 +53,7 @@ class ElectionsTest : public ::testing::Test {
 TEST_F(ElectionsTest, LeadershipReturnsToThePreferredReplica) {
   EXPECT_EQ(Do(ElectPreferred(cluster.Context())), 0u);
   SetLeader(0, 2, Ids({1, 2, 3}));
-  SetLeader(1, 2, Ids({2, 3}));  // not in sync yet
+  SetLeader(1, 2, Ids({2, 3}));  // The preferred replica is not in sync yet.
   EXPECT_EQ(Do(ElectPreferred(cluster.Context())), 1u);
   EXPECT_EQ(cluster.Partition("demo", 0).leader, NodeId(1));
   EXPECT_EQ(cluster.Partition("demo", 0).leader_epoch, LeaderEpoch(1));
@@ -65,7 +65,7 @@ TEST_F(ElectionsTest, LeadershipReturnsToThePreferredReplica) {
   EXPECT_EQ(Do(ElectPreferred(cluster.Context())), 1u);
 }
 
-TEST_F(ElectionsTest, SoManyAtOnceAndNoMore) {
+TEST_F(ElectionsTest, LimitsElectionsPerDecision) {
   std::vector<metadata::Replicas> partitions(kMaxElections + 10, Ids({1, 2}));
   cluster.AddTopic("many", partitions);
   for (size_t i = 0; i < partitions.size(); ++i) {
@@ -80,7 +80,7 @@ TEST_F(ElectionsTest, SoManyAtOnceAndNoMore) {
   EXPECT_EQ(Do(ElectPreferred(cluster.Context())), 10u);
 }
 
-TEST_F(ElectionsTest, UncleanOnlyWhereItIsAllowed) {
+TEST_F(ElectionsTest, ElectsUncleanlyOnlyWhenEnabled) {
   MakeLeaderless(0, {});
   EXPECT_EQ(Do(ElectForLeaderless(cluster.Context())), 0u);
   cluster.SetConfig(metadata::ConfigResourceType::kTopic, "demo", "unclean.leader.election.enable", " True");
@@ -91,7 +91,7 @@ TEST_F(ElectionsTest, UncleanOnlyWhereItIsAllowed) {
   EXPECT_EQ(cluster.Partition("demo", 1).leader_epoch, LeaderEpoch(0));
 }
 
-TEST_F(ElectionsTest, TheSettingOfAllBrokersCountsUnlessTheTopicHasItsOwn) {
+TEST_F(ElectionsTest, TopicSettingOverridesClusterDefault) {
   cluster.AddTopic("careful", {Ids({2, 3})});
   PartitionRegistration partition = cluster.Partition("careful");
   partition.leader = kNoNode;
@@ -106,7 +106,7 @@ TEST_F(ElectionsTest, TheSettingOfAllBrokersCountsUnlessTheTopicHasItsOwn) {
   EXPECT_EQ(cluster.Partition("careful").leader, kNoNode);
 }
 
-TEST_F(ElectionsTest, OfSeveralLastKnownNobodyIsPreferred) {
+TEST_F(ElectionsTest, ElectsLastKnownLeaderOnlyIfUnique) {
   MakeLeaderless(0, Ids({2, 3}));
   EXPECT_EQ(Do(ElectForLeaderless(cluster.Context())), 0u);
   MakeLeaderless(0, Ids({3}));
@@ -115,7 +115,7 @@ TEST_F(ElectionsTest, OfSeveralLastKnownNobodyIsPreferred) {
   EXPECT_TRUE(cluster.Partition("demo", 0).last_known_elr.empty());
 }
 
-TEST_F(ElectionsTest, AnswersAsKafkaDoes) {
+TEST_F(ElectionsTest, ReturnsSameErrorsAsKafka) {
   constexpr int8_t kPreferred = 0;
   constexpr int8_t kUnclean = 1;
   EXPECT_EQ(Elect(kPreferred, 0), ErrorCode::kElectionNotNeeded);
@@ -131,7 +131,7 @@ TEST_F(ElectionsTest, AnswersAsKafkaDoes) {
   EXPECT_EQ(Elect(kUnclean, 1), ErrorCode::kEligibleLeadersNotAvailable);
 }
 
-TEST_F(ElectionsTest, ALeaderMustHaveItsDirectory) {
+TEST_F(ElectionsTest, DoesNotElectReplicaInLostDirectory) {
   PartitionRegistration partition = cluster.Partition("demo", 0);
   partition.leader = NodeId(2);
   partition.directories[0] = kLostDirectory;

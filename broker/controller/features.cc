@@ -51,7 +51,7 @@ std::optional<std::string> ReasonNotSupportedByCluster(const DecisionContext& co
         ReasonNotSupported(controller.features, feature, level, fmt::format("Controller {}", id.value()));
     if (reason.has_value()) return reason;
   }
-  // Below this controllers have no registrations to go by.
+  // Controllers do not register below this version, so their supported levels cannot be checked.
   constexpr int16_t kControllerRegistration = 15;  // 3.7-IV0
   if (context.metadata_version() < kControllerRegistration) return std::nullopt;
   for (const NodeId voter : voters) {
@@ -61,7 +61,8 @@ std::optional<std::string> ReasonNotSupportedByCluster(const DecisionContext& co
   return std::nullopt;
 }
 
-// What a level of one feature needs of others (the dependencies in Kafka's *Version classes).
+// Returns a message if this level of `feature` requires a higher level of another feature. The dependencies
+// are those of Kafka's *Version classes.
 std::optional<std::string> MissingDependency(std::string_view feature, int16_t level,
                                              const std::map<std::string, int16_t, std::less<>>& proposed) {
   struct Dependency {
@@ -124,7 +125,7 @@ ApiError UpdateOne(const DecisionContext& context, const std::vector<NodeId>& vo
   }
   if (feature == metadata::kKraftVersion) {
     if (level < current) return Invalid(feature, level, "Can't downgrade the version of this feature.");
-    return ApiError();  // no record: the level is the log's
+    return ApiError();  // There is no FeatureLevelRecord, because a control record stores this level.
   }
   if (feature == metadata::kMetadataVersion) {
     DOHLE_RETURN_IF_API_ERROR(CheckMetadataVersion(context, level, type));

@@ -1,4 +1,4 @@
-// UpdateFeatures (KIP-584, KIP-778, KIP-1022), as a pure decision: all of the request's features, or none.
+// Decides UpdateFeatures requests (KIP-584, KIP-778, KIP-1022). The functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -12,21 +12,22 @@
 
 namespace dohle::controller {
 
-// Every broker and every controller must support a level: of the `voters` it is known what they do when they
-// are registered.
+// Applies either all updates of the request or none. Every registered broker and controller must support a
+// new level. All `voters` of the quorum must be registered, because their supported levels are otherwise
+// unknown. `version` is the API version of the request.
 Decision<kafka::UpdateFeaturesResponse> UpdateFeatures(const DecisionContext& context,
                                                        const kafka::UpdateFeaturesRequest& request,
                                                        int16_t version, const std::vector<NodeId>& voters);
 
-// The level to which the request raises kraft.version, if it does: that is written by the metadata log itself
-// (MetadataLog::RaiseKraftVersion).
+// Returns the level to which `request` raises kraft.version, or nullopt if it does not. UpdateFeatures()
+// produces no record for this feature, so the caller must use MetadataLog::RaiseKraftVersion().
 std::optional<int16_t> KraftVersionToRaise(const metadata::MetadataImage& image,
                                            const kafka::UpdateFeaturesRequest& request, int16_t version);
-// The answer if that isn't possible.
+// Returns the response for a request that could not raise kraft.version to `level` because of `why`.
 kafka::UpdateFeaturesResponse KraftVersionRefusal(int16_t level, const Status& why);
 
-// What turning on eligible leaders needs first (KIP-966): min.insync.replicas set for all brokers together
-// and for none alone. Empty if it is so.
+// Returns the records that must precede enabling eligible leader replicas (KIP-966). They set a cluster-wide
+// min.insync.replicas and remove the per-broker overrides. The list is empty if nothing needs to change.
 RecordList ElrSafetyRecords(const DecisionContext& context);
 
 }  // namespace dohle::controller

@@ -10,7 +10,7 @@ using testing::TestCluster;
 
 class FeaturesTest : public ::testing::Test {
  protected:
-  // "" if it is done.
+  // Applies `request` and returns its error message, or an empty string on success.
   std::string Update(const kafka::UpdateFeaturesRequest& request, const std::vector<NodeId>& voters = {}) {
     auto decision = UpdateFeatures(cluster.Context(), request, 1, voters);
     cluster.Replay(decision.records);
@@ -50,7 +50,7 @@ TEST_F(FeaturesTest, EveryBrokerMustSupportTheLevel) {
   EXPECT_EQ(cluster.image().features.metadata_version(), 28);
 }
 
-TEST_F(FeaturesTest, SoMustEveryController) {
+TEST_F(FeaturesTest, EveryControllerMustSupportTheLevel) {
   RegisterController(101, 28);
   EXPECT_EQ(Update(ToLevel(metadata::kMetadataVersion, 29)),
             std::string(kFailed) +
@@ -59,12 +59,12 @@ TEST_F(FeaturesTest, SoMustEveryController) {
   EXPECT_EQ(Update(ToLevel(metadata::kMetadataVersion, 28), {NodeId(100), NodeId(101)}), "");
 }
 
-TEST_F(FeaturesTest, OfAVoterThatIsntRegisteredNothingIsKnown) {
+TEST_F(FeaturesTest, RejectsUpdateIfVoterIsNotRegistered) {
   EXPECT_EQ(Update(ToLevel(metadata::kMetadataVersion, 28), {NodeId(100), NodeId(101)}),
             std::string(kFailed) +
                 "Invalid update version 28 for feature metadata.version. controller 101 has "
                 "not registered, and may not support this feature");
-  // Below 3.7-IV0 there are no registrations.
+  // Controllers do not register below 3.7-IV0.
   cluster.SetFeature(metadata::kMetadataVersion, 14);
   EXPECT_EQ(Update(ToLevel(metadata::kMetadataVersion, 28), {NodeId(100), NodeId(101)}), "");
 }

@@ -1,4 +1,4 @@
-// UpdateFeatures of kraft.version, which the metadata log raises itself.
+// Tests UpdateFeatures for kraft.version, which the metadata log raises itself.
 #include "broker/controller/features.h"
 #include "broker/controller/test_cluster.h"
 #include "broker/controller/test_features.h"
@@ -6,7 +6,7 @@
 namespace dohle::controller {
 namespace {
 
-TEST(KraftVersion, IsRaisedIfTheRequestSaysSo) {
+TEST(KraftVersion, IsRaisedOnlyByUpgradeToHigherLevel) {
   metadata::MetadataImage image;
   const auto raised = [&](int16_t level, int8_t type = 1) {
     return KraftVersionToRaise(image, ToLevel(metadata::kKraftVersion, level, type), 1);
@@ -19,7 +19,7 @@ TEST(KraftVersion, IsRaisedIfTheRequestSaysSo) {
   EXPECT_EQ(raised(1), std::nullopt);
 }
 
-TEST(KraftVersion, RefusalsSayWhy) {
+TEST(KraftVersion, RefusalContainsReason) {
   const auto refused = KraftVersionRefusal(1, Status(StatusCode::kFailedPrecondition, "Not yet."));
   EXPECT_EQ(refused.error_code, kafka::ToCode(ErrorCode::kInvalidUpdateVersion));
   EXPECT_EQ(refused.error_message->view(), "Invalid update version 1 for feature kraft.version. Not yet.");

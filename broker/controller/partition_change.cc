@@ -80,12 +80,12 @@ class Builder {
     const Replicas replicas = Without(replicas_, removing_);
     const Replicas isr = Without(isr_, removing_);
     if (replicas.empty() || isr.empty()) return;
-    // The new ones have to show that they are well. One that was there before and is down holds nothing up
-    // (KAFKA-19975), unless there will be fewer replicas than there were.
+    // All new replicas must be in sync. An existing replica that is down does not delay the completion
+    // (KAFKA-19975), unless the replication factor decreases.
     if (!ContainsAll(isr, Without(adding_, removing_))) return;
     if (adding_.size() < removing_.size() && !ContainsAll(isr, replicas)) return;
-    // What is acknowledged may be with those alone that would go, in sync or only eligible any more; Kafka
-    // leaves one in sync, if need be.
+    // Acknowledged records may depend on the replicas that are being removed, whether those are in the ISR or
+    // the ELR. At least min.insync.replicas must therefore remain in sync. Apache Kafka requires only one.
     if (isr.size() < std::min(static_cast<size_t>(std::max(change_.min_isr, 1)), replicas.size())) return;
     replicas_ = replicas;
     isr_ = isr;
@@ -93,7 +93,8 @@ class Builder {
     adding_.clear();
   }
 
-  // KIP-966: who leaves an ISR that is smaller than min.insync.replicas stays eligible.
+  // A replica that leaves the ISR stays an eligible leader if the ISR is below min.insync.replicas, because
+  // the high watermark no longer advances (KIP-966).
   void PopulateElr() {
     if (!change_.elr_enabled) return;
     if (isr_.size() >= static_cast<size_t>(change_.min_isr)) {
@@ -104,7 +105,7 @@ class Builder {
     candidates.insert(partition_.isr.begin(), partition_.isr.end());
     elr_.clear();
     for (const NodeId id : candidates) {
-      // Whoever has been moved away has deleted what it had, and would be waited for in vain.
+      // A replica that was reassigned away has deleted its log and can never be elected.
       if (Contains(replicas_, id) && !Contains(isr_, id) && id != change_.unclean_shutdown)
         elr_.push_back(id);
     }
@@ -116,7 +117,7 @@ class Builder {
   };
 
   bool IsValid(NodeId id) const {
-    // Eligible ones and last known leaders may have been moved away since.
+    // A member of the ELR or a last known leader may have been reassigned away in the meantime.
     return Contains(replicas_, id) && (Contains(isr_, id) || (isr_.empty() && Contains(elr_, id))) &&
            change_.acceptable_leader(id);
   }
@@ -162,7 +163,8 @@ class Builder {
     }
   }
 
-  // Followers that are no replicas any more must be told: they see it by a new leader epoch.
+  // Removing a replica must bump the leader epoch, because that is how the removed follower notices the
+  // change.
   void BumpEpochForReassignment() {
     if (record_.leader == kNoLeaderChange && !ContainsAll(replicas_, partition_.replicas)) {
       record_.leader = partition_.leader.value();
@@ -180,10 +182,10 @@ class Builder {
 
   void SetElr() {
     if (record_.isr.has_value() || !change_.elr_enabled)
-      elr_.clear();  // an unclean election, or no ELR at all
+      elr_.clear();  // This is an unclean election, or the ELR is disabled.
     if (elr_ != partition_.elr) record_.eligible_leader_replicas = Ids(elr_);
   }
-  // The last leader is remembered when nobody leads any more, and forgotten when somebody does again.
+  // The last leader is recorded when the partition becomes leaderless, and cleared when a leader is elected.
   void SetLastKnownLeader() {
     if (!change_.elr_enabled) return;
     const Replicas& known = partition_.last_known_elr;
@@ -204,7 +206,8 @@ class Builder {
   }
 
   void SetDirectories() {
-    // Partitions from before 3.7-IV2 have none recorded, which reads as «migrating» (KIP-858).
+    // Partitions from before 3.7-IV2 have no directories, which is equivalent to kMigratingDirectory
+    // (KIP-858).
     std::vector<DirectoryId> before(partition_.directories.begin(), partition_.directories.end());
     if (before.empty()) before.assign(partition_.replicas.size(), kMigratingDirectory);
     std::vector<DirectoryId> after;

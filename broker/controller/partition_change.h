@@ -1,6 +1,6 @@
-// The change of one partition, decided purely: who leads, who is in the ISR, who is an eligible leader
-// (KIP-966), whether a reassignment is complete, whether the leader epoch rises. The rules are those of
-// Kafka's PartitionChangeBuilder; every change of a partition but its creation goes through here.
+// Computes the change of one partition: its leader, its ISR, its eligible leader replicas (ELR, KIP-966), the
+// completion of a reassignment, and the leader epoch. The rules follow Kafka's PartitionChangeBuilder. The
+// functions are pure, and every PartitionChangeRecord is built here.
 #pragma once
 
 #include <functional>
@@ -12,11 +12,12 @@
 namespace dohle::controller {
 
 enum class Election : uint8_t {
-  kPreferred,  // the first replica if it can, else any
-  kOnline,     // keep the leader if it can, else any of the ISR or ELR
-  kUnclean,    // as kOnline, in the end any live replica
+  kPreferred,  // Elects the first replica if it can lead, and otherwise behaves like kOnline.
+  kOnline,     // Keeps the current leader if possible, and otherwise elects from the ISR or the ELR.
+  kUnclean,    // Behaves like kOnline, but elects any live replica as a last resort.
 };
 
+// Describes a requested change of one partition. ChangeOf() fills in the defaults.
 struct PartitionChange {
   const metadata::PartitionRegistration& partition;
   TopicId topic_id;
@@ -24,31 +25,36 @@ struct PartitionChange {
   int16_t metadata_version = 0;
   int32_t min_isr = 1;
   bool elr_enabled = false;
+  // Returns whether a broker is healthy enough to lead this partition.
   std::function<bool(NodeId)> acceptable_leader;
+  // Returns the log directory for a new replica on a broker.
   std::function<DirectoryId(NodeId)> default_directory;
-  // May be stopped any moment: leads only if it does already, or if nobody else can. None: nobody is.
+  // Returns whether a broker may be stopped at any moment. Such a broker keeps its leadership, but is elected
+  // only if no other replica can lead. An empty function means that there is no such broker.
   std::function<bool(NodeId)> going_away;
   Election election = Election::kOnline;
-  // What is wanted; without: as it is.
+  // The requested values. Fields that are not set keep their current values.
   std::optional<metadata::Replicas> isr;
   std::optional<metadata::Replicas> replicas;
   std::optional<metadata::Replicas> removing;
   std::optional<metadata::Replicas> adding;
   std::optional<metadata::LeaderRecoveryState> leader_recovery_state;
-  std::optional<std::pair<NodeId, DirectoryId>> directory;  // where that broker keeps its replica
-  // Stopped uncleanly: it may have lost what it acknowledged, so it is no eligible leader any more.
+  std::optional<std::pair<NodeId, DirectoryId>> directory;  // Assigns a broker's replica to a log directory.
+  // A broker that shut down uncleanly. It may have lost acknowledged records, so it is removed from the ELR.
   NodeId unclean_shutdown = kNoNode;
 };
 
-// Nothing if there is nothing to change.
+// Returns the PartitionChangeRecord for `change`, or nullopt if the partition stays the same.
 std::optional<VersionedRecord> BuildPartitionChange(const PartitionChange& change);
 
-// Filled in for `partition` of `context`'s image, with the acceptor that Kafka uses: the broker is active and
-// its directory of the replica online. `rules` are those of the topic.
+// Returns a change for `partition` that requests nothing yet. As in Apache Kafka, a broker is an acceptable
+// leader if it is active and the log directory of its replica is online. `rules` are the topic's settings.
+// `context` and `partition` must outlive the result.
 PartitionChange ChangeOf(const DecisionContext& context, const TopicRules& rules, const TopicId& topic,
                          PartitionIndex index, const metadata::PartitionRegistration& partition);
-// Whether replicas are being moved (KIP-455).
+// Returns whether a reassignment of `partition` is in progress (KIP-455).
 bool IsReassigning(const metadata::PartitionRegistration& partition);
+// Returns whether `directory` is online on `broker`. An unassigned or migrating directory counts as online.
 bool HasOnlineDirectory(const MetadataImage& image, NodeId broker, const DirectoryId& directory);
 
 }  // namespace dohle::controller

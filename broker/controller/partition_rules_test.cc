@@ -1,4 +1,4 @@
-// What holds of every partition whatever happens to the brokers: random histories, checked after each step.
+// Runs random sequences of broker events and checks the invariants of every partition after each step.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -119,7 +119,7 @@ class History {
     request.broker_id = id.value();
     request.broker_epoch = Broker(id).epoch.value();
     request.current_metadata_offset = cluster_.next_offset.value();
-    // Who has begun to shut down doesn't think better of it.
+    // A broker never cancels a controlled shutdown.
     request.want_shut_down = shut_down || Broker(id).in_controlled_shutdown;
     request.cordoned_log_dirs.reset();
     const HeartbeatDecision decided = DecideHeartbeat(cluster_.Context(), heartbeats_, kNoOffset, request);
@@ -147,7 +147,7 @@ class History {
     cluster_.Replay(decision.records);
   }
 
-  // The leader keeps or takes back some of the live replicas, as leaders do.
+  // The leader requests an ISR that consists of itself and a random subset of the live replicas.
   void ChangeIsr() {
     const std::string_view topic = kTopics[Below(std::size(kTopics))];
     const int index = static_cast<int>(Below(kPartitions));
@@ -174,7 +174,7 @@ class History {
     cluster_.Replay(decision.records);
     if (result.error_code == kafka::ToCode(ErrorCode::kNewLeaderElected)) return;
     ASSERT_EQ(result.error_code, 0);
-    // The answer is what the metadata say now.
+    // The response matches the new metadata.
     const PartitionRegistration& after = cluster_.Partition(topic, index);
     EXPECT_EQ(result.partition_epoch, after.partition_epoch.value());
     EXPECT_EQ(result.leader_epoch, after.leader_epoch.value());
@@ -217,7 +217,8 @@ class History {
     for (const NodeId id : partition.isr) {
       EXPECT_TRUE(partition.HasReplica(id));
       EXPECT_FALSE(Contains(partition.elr, id));
-      // Without ELR the last one in sync stays; an unclean cancellation takes whoever there is.
+      // Without the ELR, the last in-sync replica stays in the ISR. An unclean cancellation can add any
+      // replica.
       EXPECT_TRUE(cluster_.image().cluster.IsActive(id) || !elr_ || topic == "unclean") << id.value();
     }
     EXPECT_TRUE(elr_ || !partition.isr.empty());
@@ -227,7 +228,7 @@ class History {
       EXPECT_TRUE(partition.last_known_elr.empty());
       return;
     }
-    // Nobody leads because nobody can.
+    // A partition may only be leaderless if no replica can lead.
     for (const NodeId id : partition.isr) EXPECT_FALSE(cluster_.image().cluster.IsActive(id));
     if (!partition.isr.empty()) return;
     for (const NodeId id : partition.elr) {
@@ -243,7 +244,8 @@ class History {
     if (is.leader == was.leader) return;
     EXPECT_GT(is.leader_epoch, was.leader_epoch);
     if (is.leader == kNoNode || topic == "unclean") return;
-    // A leader that a completed reassignment removes hands over to whom it has just declared in sync.
+    // A leader that a completed reassignment removes can hand over to a replica that it has just added to the
+    // ISR.
     if (was.InIsr(is.leader) || Contains(was.elr, is.leader) || Contains(claimed_, is.leader)) return;
     EXPECT_EQ(was.last_known_elr, Replicas{is.leader});
     EXPECT_EQ(is.leader_recovery_state, LeaderRecoveryState::kRecovering);
@@ -254,7 +256,7 @@ class History {
   TestCluster cluster_;
   BrokerHeartbeats heartbeats_{9000};
   metadata::ImagePtr before_;
-  Replicas claimed_;  // the ISR that a leader asked for in this step
+  Replicas claimed_;  // The ISR that a leader requested in this step.
 };
 
 TEST(PartitionRules, HoldInEveryHistory) {

@@ -13,7 +13,7 @@ void Shuffle(std::vector<NodeId>* ids, env::Random& random) {
   for (size_t i = ids->size(); i > 1; --i) std::swap((*ids)[i - 1], (*ids)[random.Below(i)]);
 }
 
-// Hands out its brokers in a ring, each at most once within a round; the next round begins one further.
+// Returns brokers in round-robin order, each at most once per round. Every round starts one position later.
 class Ring {
  public:
   void Add(NodeId broker) { brokers_.push_back(broker); }
@@ -69,13 +69,13 @@ class Racks {
 
   size_t unfenced() const { return unfenced_; }
 
-  // The caller has checked that there are enough brokers, one of them unfenced.
+  // The caller must have checked that there are enough brokers and that at least one is unfenced.
   metadata::Replicas Place(int16_t replication_factor) {
     MaybeReshuffle();
     if (start_ == order_.size()) start_ = 0;
     metadata::Replicas replicas;
     const size_t leader_rack = PlaceLeader(&replicas);
-    // The leader's rack was served already in the first turn around the racks.
+    // The leader already occupies its rack in the first pass over the racks.
     bool skip_leader_rack = true;
     for (size_t at = start_; replicas.size() < static_cast<size_t>(replication_factor);
          at = (at + 1) % order_.size()) {
@@ -94,7 +94,7 @@ class Racks {
  private:
   Rack& At(size_t position) { return racks_[order_[position]]; }
 
-  // A leader must be alive.
+  // The leader must be an unfenced broker.
   size_t PlaceLeader(metadata::Replicas* replicas) {
     for (size_t at = start_;; at = (at + 1) % order_.size()) {
       if (const std::optional<NodeId> broker = At(at).unfenced.Next(round_); broker.has_value()) {
@@ -104,7 +104,7 @@ class Racks {
     }
   }
 
-  // After as many partitions as there are live brokers the pattern would repeat.
+  // Without a reshuffle, the pattern would repeat after as many partitions as there are unfenced brokers.
   void MaybeReshuffle() {
     if (round_ != unfenced_ || unfenced_ <= 1) return;
     round_ = 0;
@@ -136,7 +136,7 @@ bool FullyCordoned(const metadata::BrokerRegistration& broker) {
 std::vector<UsableBroker> UsableBrokers(const metadata::MetadataImage& image) {
   std::vector<UsableBroker> usable;
   for (const auto& [id, broker] : image.cluster.brokers) {
-    // Once it is fenced it is as good as any that is away for a while.
+    // A broker that has finished its shutdown is treated like any other fenced broker.
     const bool shutting_down = broker.in_controlled_shutdown && !broker.fenced;
     if (shutting_down || FullyCordoned(broker)) continue;
     usable.push_back({id, broker.rack, broker.fenced});

@@ -12,7 +12,7 @@ namespace {
 
 using testing::SeededRandom;
 
-TEST(Placement, SaysInKafkasWordsWhyNot) {
+TEST(Placement, ReportsErrorsWithKafkaMessages) {
   constexpr std::string_view kAllFenced =
       "All brokers are currently fenced, or have all their log directories cordoned.";
   SeededRandom random(1);

@@ -22,7 +22,7 @@ bool Contains(const Replicas& replicas, NodeId id) {
   return std::find(replicas.begin(), replicas.end(), id) != replicas.end();
 }
 
-// In order of their ids, as Kafka writes them.
+// The result is sorted by ID, as in Apache Kafka's records.
 Replicas Difference(const Replicas& from, const Replicas& without) {
   Replicas rest;
   for (const NodeId id : from) {
@@ -46,7 +46,7 @@ std::vector<int32_t> Ids(const Replicas& replicas) {
   return ids;
 }
 
-// What the replication factor will be when the reassignment under way, if any, is complete.
+// Returns the replication factor that the partition will have when its current reassignment completes.
 size_t ReplicationFactor(const PartitionRegistration& partition) {
   std::set<NodeId> replicas(partition.replicas.begin(), partition.replicas.end());
   replicas.insert(partition.adding_replicas.begin(), partition.adding_replicas.end());
@@ -58,8 +58,8 @@ ApiError Unknown(std::string message) {
   return ApiError(ErrorCode::kUnknownTopicOrPartition, std::move(message));
 }
 
-// Whether of those in sync enough stay for what is acknowledged: it may be with those alone that would go.
-// Kafka asks for one of them only.
+// Returns whether enough in-sync replicas remain after a cancellation. Acknowledged records may depend on the
+// replicas that the cancellation removes. Apache Kafka requires only one to remain.
 bool EnoughStay(const DecisionContext& context, const TopicRules& rules,
                 const PartitionRegistration& partition, const Replicas& replicas, const Replicas& isr) {
   if (!context.image.features.elr_enabled() || rules.unclean_election) return true;
@@ -78,7 +78,7 @@ ApiError Cancel(const DecisionContext& context, const TopicImage& topic, Partiti
                     "Invalid replica assignment: addingReplicas contains all replicas.");
   }
   if (isr.empty()) {
-    // Only new replicas are in sync: whoever comes first of the old ones may have less than they.
+    // Only new replicas are in sync, so the first of the old replicas may lack records.
     if (!rules.unclean_election) {
       return ApiError(ErrorCode::kInvalidReplicaAssignment,
                       fmt::format("Unable to revert partition assignment for {}:{} because it would require "
@@ -120,7 +120,7 @@ ApiError Begin(const DecisionContext& context, const TopicImage& topic, Partitio
   replicas.insert(replicas.end(), removing.begin(), removing.end());
   PartitionChange change = ChangeOf(context, RulesOf(context, topic), topic.id, index, partition);
   change.replicas = std::move(replicas);
-  // Kafka leaves those of a reassignment under way as they are if the new one has none of a kind.
+  // As in Apache Kafka, a list of the previous reassignment is kept if the new list would be empty.
   if (!removing.empty()) change.removing = removing;
   if (!adding.empty()) change.adding = adding;
   if (auto record = BuildPartitionChange(change); record.has_value()) records->push_back(*std::move(record));

@@ -1,5 +1,6 @@
-// Moving partitions to other brokers (KIP-455, KIP-860), as pure decisions. A reassignment first adds the new
-// replicas; BuildPartitionChange completes it once all of them are in the ISR.
+// Decides partition reassignments (KIP-455, KIP-860). The functions are pure. A reassignment first adds the
+// new replicas. BuildPartitionChange() removes the old ones once the new ones are in the ISR and enough
+// replicas remain in sync.
 #pragma once
 
 #include "broker/controller/api_error.h"
@@ -11,11 +12,13 @@
 
 namespace dohle::controller {
 
-// Each partition on its own: begins, replaces or (replicas null) cancels its reassignment.
+// Starts or replaces the reassignment of each partition, or cancels it if `replicas` is null. Each partition
+// is accepted or rejected independently.
 Decision<kafka::AlterPartitionReassignmentsResponse> AlterPartitionReassignments(
     const DecisionContext& context, const kafka::AlterPartitionReassignmentsRequest& request);
 
-// The partitions that are being moved, of those that are asked for or of all.
+// Returns the reassignments that are in progress for the requested partitions, or for all partitions if the
+// request's topic list is null.
 kafka::ListPartitionReassignmentsResponse ListPartitionReassignments(
     const MetadataImage& image, const kafka::ListPartitionReassignmentsRequest& request);
 

@@ -27,7 +27,7 @@ class ReassignmentsTest : public ::testing::Test {
     partition.replicas = std::move(replicas);
     return request;
   }
-  // Code and message of the only partition.
+  // Applies `request` and returns the error code and the message for its only partition.
   std::pair<ErrorCode, std::string> Alter(const AlterPartitionReassignmentsRequest& request) {
     auto decision = AlterPartitionReassignments(cluster.Context(), request);
     EXPECT_EQ(decision.response.error_code, 0);
@@ -57,7 +57,7 @@ TEST_F(ReassignmentsTest, FirstAddsTheNewReplicas) {
   EXPECT_EQ(partition.DirectoryOf(NodeId(2)), TestCluster::DirectoryOf(2));
 }
 
-TEST_F(ReassignmentsTest, AnotherOrderOrFewerReplicasAreDoneAtOnce) {
+TEST_F(ReassignmentsTest, ReorderingOrRemovingReplicasCompletesImmediately) {
   EXPECT_EQ(Alter(Request({{3, 2, 1}})), kOk);
   EXPECT_EQ(cluster.Partition("demo").replicas, Ids({3, 2, 1}));
   EXPECT_EQ(cluster.Partition("demo").leader, NodeId(1));
@@ -87,7 +87,7 @@ TEST_F(ReassignmentsTest, SaysWhatIsWrong) {
   EXPECT_EQ(Alter(Request(std::nullopt)), Answer(ErrorCode::kNoReassignmentInProgress, ""));
 }
 
-TEST_F(ReassignmentsTest, MayHoldOnToTheReplicationFactor) {
+TEST_F(ReassignmentsTest, CanForbidReplicationFactorChange) {
   AlterPartitionReassignmentsRequest request = Request({{1, 2}});
   request.allow_replication_factor_change = false;
   EXPECT_EQ(Alter(request),
@@ -96,7 +96,7 @@ TEST_F(ReassignmentsTest, MayHoldOnToTheReplicationFactor) {
   request.allow_replication_factor_change = false;
   EXPECT_EQ(Alter(request), kOk);
   EXPECT_EQ(cluster.Partition("demo").replicas.size(), 4u);
-  // What counts is how many there will be.
+  // The check uses the replication factor after the current reassignment.
   request = Request({{1, 2, 5}});
   request.allow_replication_factor_change = false;
   EXPECT_EQ(Alter(request), kOk);
@@ -104,7 +104,7 @@ TEST_F(ReassignmentsTest, MayHoldOnToTheReplicationFactor) {
       AlterPartitionReassignments(cluster.Context(), request).response.allow_replication_factor_change);
 }
 
-TEST_F(ReassignmentsTest, CancelsOne) {
+TEST_F(ReassignmentsTest, CancelsReassignment) {
   EXPECT_EQ(Alter(Request({{4, 5, 1}})), kOk);
   PartitionRegistration partition = cluster.Partition("demo");
   partition.isr = Ids({1, 2, 3, 4});
@@ -135,7 +135,7 @@ TEST_F(ReassignmentsTest, CancelsUncleanlyOnlyIfThatIsAllowed) {
   EXPECT_EQ(cluster.Partition("demo").leader, NodeId(1));
 }
 
-TEST_F(ReassignmentsTest, IsNotCancelledWhereTooFewThatStayAreInSync) {
+TEST_F(ReassignmentsTest, RejectsCancellationIfTooFewReplicasStayInSync) {
   cluster.SetConfig(metadata::ConfigResourceType::kTopic, "demo", "min.insync.replicas", "2");
   EXPECT_EQ(Alter(Request({{4, 5, 1}})), kOk);
   PartitionRegistration partition = cluster.Partition("demo");
@@ -152,7 +152,7 @@ TEST_F(ReassignmentsTest, IsNotCancelledWhereTooFewThatStayAreInSync) {
   EXPECT_EQ(cluster.Partition("demo").isr, Ids({1, 3}));
 }
 
-TEST_F(ReassignmentsTest, WhoIsMovedAwayIsNoEligibleLeaderAnyMore) {
+TEST_F(ReassignmentsTest, RemovedReplicaLeavesElr) {
   cluster.SetConfig(metadata::ConfigResourceType::kTopic, "demo", "min.insync.replicas", "2");
   EXPECT_EQ(Alter(Request({{4, 5, 1}})), kOk);
   PartitionRegistration partition = cluster.Partition("demo");
@@ -163,7 +163,7 @@ TEST_F(ReassignmentsTest, WhoIsMovedAwayIsNoEligibleLeaderAnyMore) {
   EXPECT_EQ(cluster.Partition("demo").elr, Ids({3}));
 }
 
-TEST_F(ReassignmentsTest, ListsWhatIsUnderWay) {
+TEST_F(ReassignmentsTest, ListsReassignmentsInProgress) {
   kafka::ListPartitionReassignmentsRequest request;
   request.topics.reset();
   EXPECT_TRUE(ListPartitionReassignments(cluster.image(), request).topics.empty());

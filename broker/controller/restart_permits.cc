@@ -23,7 +23,7 @@ std::optional<int64_t> ParseMs(std::string_view text) {
 
 ApiError Refused(std::string why) { return ApiError(ErrorCode::kPolicyViolation, std::move(why)); }
 
-// Who is away or may be any moment.
+// The set of nodes that are down or may be stopped at any moment, including the node that requests a permit.
 class Away {
  public:
   Away(const DecisionContext& context, NodeId broker) : broker_(broker), image_(context.image) {
@@ -41,7 +41,7 @@ class Away {
     if (id == broker_ || std::find(permits_.begin(), permits_.end(), id) != permits_.end()) return true;
     return image_.cluster.Broker(id) != nullptr && !image_.cluster.IsActive(id);
   }
-  // "broker 3" or "broker 3, and 1, 2 that may be restarted any moment,".
+  // Returns a text such as "broker 3" or "broker 3, and 1, 2 that may be restarted any moment,".
   std::string Text() const {
     std::string others;
     for (const NodeId id : permits_) others += fmt::format("{}{}", others.empty() ? "" : ", ", id.value());
@@ -63,6 +63,7 @@ ApiError CheckPartition(const Away& away, NodeId broker, const TopicRules& rules
       std::count_if(partition.isr.begin(), partition.isr.end(), [&](NodeId id) { return !away.Has(id); });
   if (left >= rules.min_isr) return ApiError();
   const auto replicas = static_cast<int64_t>(partition.replicas.size());
+  // This partition cannot tolerate any restart, so it is enough that no other replica is down.
   if (replicas <= rules.min_isr && left == replicas - 1 && away.permits().empty()) return ApiError();
   return Refused(
       fmt::format("Without {} partition {}-{} would keep {} in-sync replicas of the {} that "
@@ -100,7 +101,7 @@ ApiError CheckPermit(const DecisionContext& context, NodeId broker, std::string_
     return ApiError(ErrorCode::kInvalidConfig, fmt::format("{} is a time in milliseconds, which '{}' is not.",
                                                            kRestartPermit, until_ms));
   }
-  if (*until <= 0) return ApiError();  // given back
+  if (*until <= 0) return ApiError();  // The client releases the permit.
   if (*until <= context.wall_ms || *until > context.wall_ms + kLongestPermitMs) {
     return Refused(
         fmt::format("A permit ends within {} s; by the controller's clock this one would end in {} s.",

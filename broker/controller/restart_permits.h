@@ -1,8 +1,10 @@
-// Restart permits: whoever is about to stop a broker, or a dedicated controller, asks the active controller
-// for one, so that nobody else stops another in the meantime that the same partition or the quorum needs.
-// Asked for as a dynamic setting of the node, kRestartPermit, whose value is a time; so it is replicated, and
-// the next controller knows it. It ends at that time, when the node registers again as another incarnation,
-// or when the setting is deleted. Pure decisions.
+// Restart permits prevent two nodes from being stopped together if a partition or the metadata quorum needs
+// one of them. A client, such as the operator, requests a permit from the active controller before it stops a
+// broker or a dedicated controller.
+//
+// The client requests the permit by setting the node's dynamic configuration kRestartPermit to an expiry
+// time. The permit is therefore replicated and survives a controller failover. It ends when it expires, when
+// the node registers with a new incarnation ID, or when the setting is deleted. The functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -14,24 +16,33 @@
 
 namespace dohle::controller {
 
-// Until when the permit holds, milliseconds since the Unix epoch.
+// The name of the setting. Its value is the expiry time in milliseconds since the Unix epoch.
 inline constexpr std::string_view kRestartPermit = "dohle.restart.permit.until.ms";
-// A permit that is asked for longer is refused: whoever forgets it must not hold up everybody else.
+// The longest duration of a permit. The limit keeps a forgotten permit from blocking other restarts for long.
 inline constexpr int64_t kLongestPermitMs = 15 * 60 * 1000;
-// A voter that hasn't had all of the metadata log for longer is not counted upon.
+// A voter does not count towards the majority if it was last caught up longer ago than this.
 inline constexpr int64_t kVoterLagLimitMs = 5'000;
 
-// Whether a broker may be stopped any moment.
+// Returns whether `broker` holds an unexpired permit and may therefore be stopped at any moment.
 bool HoldsPermit(const DecisionContext& context, NodeId broker);
 
-// Whether `broker` may have a permit until then. With it, everybody who holds one and everybody who is fenced
-// or shutting down away, each partition that has the broker in its ISR must keep min.insync.replicas of them,
-// and the quorum a majority of voters that are caught up. What no restart can keep up (a replication factor
-// of 1 or not above min.insync.replicas, a quorum of one or two) may go only if nobody else holds a permit
-// and all others are there. Refused with POLICY_VIOLATION and a sentence that names what forbids it.
+// Checks whether `broker` may have a permit that expires at `until_ms`. A value of zero or less releases the
+// permit and is always accepted.
+//
+// The check assumes that these nodes are down: `broker`, all other permit holders, and all brokers that are
+// fenced or shutting down. Each partition with `broker` in its ISR must then keep min.insync.replicas
+// replicas in sync, and the quorum must keep a majority of voters that are caught up.
+//
+// Some partitions and quorums cannot tolerate any restart, because the replication factor is not above
+// min.insync.replicas or because there are at most two voters. In that case, the permit is granted only if no
+// other node holds one and all other replicas or voters are available.
+//
+// Returns POLICY_VIOLATION with the reason if the permit is denied, and INVALID_CONFIG if `until_ms` is not a
+// number.
 ApiError CheckPermit(const DecisionContext& context, NodeId broker, std::string_view until_ms);
 
-// The end of a permit of somebody who is back, or gone for good.
+// Appends the record that deletes the permit of `broker`, if it has one. Call it when the node has restarted
+// or is unregistered.
 void AppendEndOfPermit(const MetadataImage& image, NodeId broker, RecordList* records);
 
 }  // namespace dohle::controller

@@ -33,7 +33,7 @@ class RestartPermitsTest : public ::testing::Test {
     config.config_operation = op;
     config.value = kafka::Text(std::move(value));
   }
-  // "" if it is granted, else the code and the sentence.
+  // Requests a permit. Returns an empty string if it is granted, or else the error code and the message.
   std::string Ask(int broker, int64_t until_ms) {
     kafka::IncrementalAlterConfigsRequest request;
     Add(&request, std::to_string(broker), std::to_string(until_ms));
@@ -66,7 +66,7 @@ class RestartPermitsTest : public ::testing::Test {
   TestCluster cluster_;
 };
 
-TEST_F(RestartPermitsTest, OneOfEachPartition) {
+TEST_F(RestartPermitsTest, GrantsOnePermitPerPartition) {
   EXPECT_EQ(Ask(0), "");
   EXPECT_TRUE(Holds(0));
   EXPECT_EQ(
@@ -78,21 +78,21 @@ TEST_F(RestartPermitsTest, OneOfEachPartition) {
   EXPECT_EQ(Ask(0), "") << "it may be made longer";
 }
 
-TEST_F(RestartPermitsTest, EndsWithItsTime) {
+TEST_F(RestartPermitsTest, Expires) {
   EXPECT_EQ(Ask(0), "");
   cluster_.wall_ms += 60'000;
   EXPECT_FALSE(Holds(0));
   EXPECT_EQ(Ask(1), "");
 }
 
-TEST_F(RestartPermitsTest, IsGivenBack) {
+TEST_F(RestartPermitsTest, CanBeReleased) {
   EXPECT_EQ(Ask(0), "");
   EXPECT_EQ(Ask(0, 0), "");
   EXPECT_FALSE(Holds(0));
   EXPECT_EQ(Ask(1), "");
 }
 
-TEST_F(RestartPermitsTest, EndsWhenTheBrokerIsBack) {
+TEST_F(RestartPermitsTest, EndsWhenNewIncarnationRegisters) {
   EXPECT_EQ(Ask(0), "");
   kafka::BrokerRegistrationRequest request;
   request.broker_id = 0;
@@ -119,16 +119,16 @@ TEST_F(RestartPermitsTest, EndsWhenTheBrokerIsBack) {
   EXPECT_FALSE(cluster_.image().configs.Find(ConfigResourceType::kBroker, "0").contains(kRestartPermit));
 }
 
-TEST_F(RestartPermitsTest, WhoIsFencedIsAway) {
+TEST_F(RestartPermitsTest, FencedBrokerCountsAsDown) {
   cluster_.SetFenced(2, true);
   EXPECT_NE(Ask(0), "");
   EXPECT_EQ(Ask(3), "");
-  // It isn't missed, in sync it is no more.
+  // A broker that is not in the ISR can always get a permit.
   Shrink(0, {0, 1});
   EXPECT_EQ(Ask(2), "");
 }
 
-TEST_F(RestartPermitsTest, AReplicaBehindIsNotCountedUpon) {
+TEST_F(RestartPermitsTest, OutOfSyncReplicaDoesNotCount) {
   Shrink(0, {0, 1});
   EXPECT_NE(Ask(0), "");
   EXPECT_EQ(Ask(2), "") << "the one behind may go itself";
@@ -165,7 +165,7 @@ TEST_F(RestartPermitsTest, TheQuorumKeepsItsMajority) {
   EXPECT_EQ(Ask(0), "");
 }
 
-TEST_F(RestartPermitsTest, DedicatedControllersHaveThemToo) {
+TEST_F(RestartPermitsTest, AppliesToDedicatedControllers) {
   for (const int id : {1000, 1001, 1002}) RegisterController(id, 1);
   cluster_.voters = {{NodeId(1000), true}, {NodeId(1001), true}, {NodeId(1002), true}};
   EXPECT_EQ(Ask(1000), "");
@@ -180,7 +180,7 @@ TEST_F(RestartPermitsTest, DedicatedControllersHaveThemToo) {
   EXPECT_EQ(Ask(1001), "");
 }
 
-TEST_F(RestartPermitsTest, OneAtATimeAndForOneBroker) {
+TEST_F(RestartPermitsTest, RequestMustNameExactlyOneExistingNode) {
   kafka::IncrementalAlterConfigsRequest request;
   Add(&request, "0", std::to_string(Minute()));
   Add(&request, "3", std::to_string(Minute()));
@@ -196,7 +196,7 @@ TEST_F(RestartPermitsTest, OneAtATimeAndForOneBroker) {
   EXPECT_EQ(decision.records.size(), 1u);
 }
 
-TEST_F(RestartPermitsTest, RefusesOtherTimes) {
+TEST_F(RestartPermitsTest, RejectsInvalidExpiryTimes) {
   EXPECT_NE(Ask(0, cluster_.wall_ms - 1), "");
   EXPECT_NE(Ask(0, cluster_.wall_ms + kLongestPermitMs + 1), "");
   kafka::IncrementalAlterConfigsRequest request;
@@ -205,7 +205,7 @@ TEST_F(RestartPermitsTest, RefusesOtherTimes) {
             "INVALID_CONFIG: dohle.restart.permit.until.ms is a time in milliseconds, which 'soon' is not.");
 }
 
-TEST_F(RestartPermitsTest, WhoReplacesAllSettingsLeavesIt) {
+TEST_F(RestartPermitsTest, AlterConfigsKeepsPermit) {
   EXPECT_EQ(Ask(0), "");
   kafka::AlterConfigsRequest request;
   auto& resource = request.resources.emplace_back();
@@ -217,8 +217,8 @@ TEST_F(RestartPermitsTest, WhoReplacesAllSettingsLeavesIt) {
   EXPECT_TRUE(Holds(0));
 }
 
-// Leaders that would have to move again at once.
-TEST_F(RestartPermitsTest, NobodyNewIsLedByWhoGoes) {
+// If a permit holder were elected, the leadership would have to move again immediately.
+TEST_F(RestartPermitsTest, PermitHolderIsElectedOnlyAsLastResort) {
   auto partition = cluster_.Partition("t", 0);
   partition.leader = NodeId(1);
   cluster_.SetPartition("t", 0, partition);

@@ -1,14 +1,17 @@
-// The rules that keep a controller from electing who has forgotten something, one by one, so that tests can
-// show what each of them is for (tests/sim/sim_rules_test.cc). Nothing but a test turns one off, before
-// anything runs.
+// Switches for the individual rules that keep the controller from electing a replica that has lost records.
+// Tests disable one rule at a time to prove that the cluster simulation detects the resulting bug
+// (tests/sim/sim_rules_test.cc). Only tests may disable a rule, and they must do so before any node starts.
 #pragma once
 
 namespace dohle::controller {
 
 struct ControllerRules {
-  bool elect_in_sync = true;        // only replicas in sync, or eligible, lead; else nobody does
-  bool unclean_stop_counts = true;  // who stopped uncleanly is neither in sync nor eligible (KIP-966)
-  bool check_broker_epochs = true;  // a broker's earlier life asks for nothing, nor joins an ISR (KIP-903)
+  // Only replicas in the ISR or the ELR are elected. If there is none, the partition has no leader.
+  bool elect_in_sync = true;
+  // A broker that shut down uncleanly is removed from the eligible leader replicas (KIP-966).
+  bool unclean_stop_counts = true;
+  // A broker with a stale broker epoch can neither send requests nor join an ISR (KIP-903).
+  bool check_broker_epochs = true;
 };
 
 inline constinit ControllerRules g_rules;

@@ -1,5 +1,5 @@
-// For tests: a cluster in memory. TestCluster is the image that decisions see, FakeMetadataLog a log that
-// commits at once.
+// An in-memory cluster for tests. TestCluster holds the image that decisions see, and FakeMetadataLog is a
+// log that commits immediately.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -56,12 +56,12 @@ class TestCluster {
     if (elr) SetFeature(metadata::kElrVersion, 1);
   }
 
-  // ---- what is there
+  // ---- Setting up the metadata
 
   static DirectoryId DirectoryOf(int broker, int index = 0) {
     return DirectoryId(static_cast<uint64_t>(broker), 1000 + static_cast<uint64_t>(index));
   }
-  // Its epoch is 10 times its id.
+  // Registers a broker whose broker epoch is ten times its ID.
   void AddBroker(int id, bool fenced = false, std::optional<std::string> rack = std::nullopt, int dirs = 1) {
     metadata::BrokerRegistration broker;
     broker.id = NodeId(id);
@@ -84,7 +84,8 @@ class TestCluster {
     broker.fenced = fenced;
     Set(broker);
   }
-  // One partition for each list of replicas: all in sync, the first leads, in the first directory.
+  // Creates one partition for each list of replicas. All replicas are in sync and in their broker's first log
+  // directory, and the first replica is the leader.
   TopicId AddTopic(std::string name, const std::vector<Replicas>& partitions) {
     const TopicId id = random.NextUuid();
     kafka::TopicRecord record;
@@ -123,7 +124,7 @@ class TestCluster {
     Replay({std::move(record), 0});
   }
 
-  // ---- what decisions see and do
+  // ---- Running decisions
 
   const metadata::MetadataImage& image() const { return delta_.image(); }
   const PartitionRegistration& Partition(std::string_view topic, int index = 0) const {
@@ -136,7 +137,7 @@ class TestCluster {
   void Replay(const VersionedRecord& record) {
     Replay(kafka::EncodeMetadataRecord(record.record, record.version));
   }
-  // Encoded and decoded again: what a record can't carry gets lost here, too.
+  // Records are applied in encoded form, so that fields which their version lacks are lost, as in a real log.
   void Replay(const std::string& framed) {
     const Status replayed = delta_.Replay(std::string_view(framed));
     EXPECT_TRUE(replayed.ok()) << replayed;
@@ -145,7 +146,7 @@ class TestCluster {
   void Replay(const RecordList& records) {
     for (const VersionedRecord& record : records) Replay(record);
   }
-  // Lets go of what was replayed so far, so that the image is shared as a published one is.
+  // Finishes the current delta and returns the image, which is then shared like a published image.
   metadata::ImagePtr Publish() { return delta_.Take({next_offset - 1, LeaderEpoch(1), now_ms}).after; }
 
   ControllerConfig config;
@@ -164,15 +165,15 @@ class FakeMetadataLog : public metadata::FakeMetadataLog {
  public:
   explicit FakeMetadataLog(TestCluster& cluster) : cluster_(cluster) { SetImage(cluster_.Publish()); }
 
-  // Leads in the next epoch; what was decided before stays.
+  // Becomes the leader in the next epoch. The existing metadata is kept.
   LeaderEpoch Lead() {
     leading_ = true;
     return ++epoch_;
   }
   void LoseLeadership() { leading_ = false; }
-  bool has_room = true;  // else writes with records are refused
+  bool has_room = true;  // If false, writes that contain records fail as on a full disk.
   std::vector<NodeId> voters;
-  std::vector<size_t> batches;  // how many records each write had, without those that had none
+  std::vector<size_t> batches;  // The number of records in each write, except for empty writes.
 
   env::Task<StatusOr<Offset>> Write(metadata::Decide decide) override {
     if (!leading_) co_return Status(StatusCode::kUnavailable, "not the leader");

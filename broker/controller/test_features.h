@@ -1,4 +1,4 @@
-// For tests of features: what kafka-features.sh asks.
+// Builds the requests that kafka-features.sh sends, for tests.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 namespace dohle::controller {
 
-// `type`: FeatureUpdate.UpgradeType.
+// Returns a request that sets `feature` to `level`. `type` is a value of Kafka's FeatureUpdate.UpgradeType.
 inline kafka::UpdateFeaturesRequest ToLevel(std::string_view feature, int16_t level, int8_t type = 1) {
   kafka::UpdateFeaturesRequest request;
   auto& update = request.feature_updates.emplace_back();

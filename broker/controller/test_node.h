@@ -1,5 +1,6 @@
-// For tests: one node's metadata log and controller over the real environment, in a directory that goes with
-// the test. The test's thread waits for each task.
+// TestNode runs the metadata log and the controller of a single node on real threads and a real disk. By
+// default, it uses a temporary directory that is deleted after the test. The test's thread blocks on each
+// task.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -37,7 +38,7 @@ class AcceptingValidator : public ConfigValidator {
   std::string Default(metadata::ConfigResourceType, std::string_view) const override { return "delete"; }
 };
 
-// Counts and keeps what is published.
+// Stores all published updates.
 class Recorder : public metadata::MetadataPublisher {
  public:
   std::string_view name() const override { return "recorder"; }
@@ -92,7 +93,7 @@ class TestNode {
 
   metadata::MetadataLogConfig config;
 
-  // Opens, starts and activates.
+  // Opens and starts the log, and activates the controller.
   Status Begin() {
     StatusOr<storage::MetaProperties> meta = storage::ReadMetaProperties(env().file_system, log_dir_);
     if (!meta.ok()) return meta.status();
@@ -125,7 +126,7 @@ class TestNode {
     return Await(controller_->Activate(log_->Describe().leader_epoch));
   }
 
-  // As a broker does at start: registers, and is unfenced by its first heartbeat.
+  // Registers broker 1 and unfences it with a heartbeat, as a starting broker does. Returns the broker epoch.
   int64_t JoinAsBroker(int64_t previous_epoch) {
     kafka::BrokerRegistrationRequest request;
     request.broker_id = 1;
@@ -169,7 +170,7 @@ class TestNode {
     Kill();
     return stopped;
   }
-  // As a crash of the process: what isn't on disk may be lost.
+  // Stops the log and destroys it and the controller. Unlike Stop(), it ignores errors.
   void Kill() {
     if (log_ == nullptr) return;
     (void)Await(log_->Stop());

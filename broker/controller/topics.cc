@@ -307,7 +307,7 @@ ApiError Grow(const DecisionContext& context,
                     additional, wanted.assignments->size()));
   }
   if (additional > kMaxPartitionsPerRequest) {
-    return WithoutMessage(ErrorCode::kUnknownServerError);  // Kafka's answer here, unlike CreateTopics'
+    return WithoutMessage(ErrorCode::kUnknownServerError);  // Unlike CreateTopics, Kafka returns this code.
   }
   const PartitionRegistration* first = topic->Partition(PartitionIndex(0));
   if (first == nullptr) {
@@ -430,7 +430,7 @@ class TopicDeletion {
   void Respond(std::optional<std::string_view> name, const TopicId& id, const ApiError& error) {
     auto& result = decision_.response.responses.emplace_back();
     result.name.reset();
-    // Owned: names found by id are the image's.
+    // The name is copied, because it may belong to the image.
     if (name.has_value()) result.name = kafka::Text(std::string(*name));
     result.topic_id = id;
     SetError(error, &result);

@@ -1,4 +1,5 @@
-// Creating, growing and deleting topics, as pure decisions (KIP-4, KIP-195, KIP-516, KIP-525).
+// Decides the creation, growth and deletion of topics (KIP-4, KIP-195, KIP-516, KIP-525). The functions are
+// pure, except that they draw topic IDs and placements from the context's random generator.
 #pragma once
 
 #include "broker/controller/api_error.h"
@@ -19,7 +20,9 @@ Decision<kafka::CreatePartitionsResponse> CreatePartitions(const DecisionContext
 Decision<kafka::DeleteTopicsResponse> DeleteTopics(const DecisionContext& context,
                                                    const kafka::DeleteTopicsRequest& request);
 
-// Checks what a client assigned by hand: INVALID_REPLICA_ASSIGNMENT with Kafka's message if it can't be.
+// Validates the replicas that a client assigned to a partition. They must be distinct and registered, and
+// their number must equal `replication_factor` if that is set. Otherwise, returns INVALID_REPLICA_ASSIGNMENT
+// with Kafka's message.
 ApiError CheckManualAssignment(const MetadataImage& image, const std::vector<int32_t>& broker_ids,
                                std::optional<size_t> replication_factor);
 

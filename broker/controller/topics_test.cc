@@ -80,7 +80,7 @@ TEST_F(TopicsTest, SpreadsReplicasOverRacksAndLeadersOverBrokers) {
   EXPECT_EQ(leaders.size(), 4u);
 }
 
-TEST_F(TopicsTest, BrokersThatAreAwayGetReplicasOnlyIfNeedBe) {
+TEST_F(TopicsTest, FencedBrokersGetReplicasOnlyIfNecessary) {
   cluster.SetFenced(3, true);
   metadata::BrokerRegistration stopped = *cluster.image().cluster.Broker(NodeId(4));
   stopped.fenced = true;
@@ -92,7 +92,7 @@ TEST_F(TopicsTest, BrokersThatAreAwayGetReplicasOnlyIfNeedBe) {
     EXPECT_EQ(partition.isr.size(), 2u);
     EXPECT_TRUE(partition.leader == NodeId(1) || partition.leader == NodeId(2));
   }
-  // It is just going: nothing new for it.
+  // A broker that is in the middle of a controlled shutdown gets no new replicas.
   stopped.fenced = false;
   cluster.Set(stopped);
   kafka::CreateTopicsRequest request = Request(1, 4);
@@ -105,7 +105,7 @@ TEST_F(TopicsTest, BrokersThatAreAwayGetReplicasOnlyIfNeedBe) {
              "directories cordoned."));
 }
 
-TEST_F(TopicsTest, TakesAnAssignmentAsItIs) {
+TEST_F(TopicsTest, UsesManualAssignment) {
   cluster.SetFenced(2, true);
   ASSERT_EQ(Create(Assigned({{2, 3}, {4, 1}})), kOk);
   EXPECT_EQ(cluster.Partition("demo", 0).replicas, Ids({2, 3}));
@@ -122,7 +122,7 @@ TEST_F(TopicsTest, TakesAnAssignmentAsItIs) {
   EXPECT_EQ(cluster.Partition("demo", 3).replicas.size(), 2u);
 }
 
-TEST_F(TopicsTest, SaysWhatIsWrongWithAnAssignment) {
+TEST_F(TopicsTest, ReportsInvalidManualAssignments) {
   EXPECT_EQ(Create(Assigned({{1, 9}})),
             Answer(ErrorCode::kInvalidReplicaAssignment,
                    "The manual partition assignment includes broker 9, but no such broker is registered."));
