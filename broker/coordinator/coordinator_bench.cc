@@ -1,4 +1,4 @@
-// How long loading takes, and what an offset commit costs in the core.
+// Measures the time to load a shard, and the cost of an offset commit in the state machine.
 //   ninja -C build broker_coordinator_bench && build/bin/broker_coordinator_bench
 #include <benchmark/benchmark.h>
 
@@ -10,8 +10,8 @@
 namespace dohle::coordinator {
 namespace {
 
-// `count` commits of 100 groups to 100 topics of `partitions` partitions, in batches of 10 as clients send
-// them.
+// Returns a log of `count` commits by 100 groups to 100 topics with `partitions` partitions each. The commits
+// are in batches of 10, as clients send them.
 std::string CommitLog(int64_t count, int64_t partitions) {
   std::string log;
   std::vector<Record> records;

@@ -1,5 +1,7 @@
-// A consumer group and its members: the bookkeeping under the rebalance protocol (membership.h), without
-// time, records or answers. After Kafka's ClassicGroup.
+// The state of a consumer group and its members, modeled on Kafka's ClassicGroup. Group only keeps the books.
+// The rebalance protocol, with its timers, records and responses, is in membership.h.
+//
+// The classes are part of a shard's state machine and are not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -19,15 +21,15 @@
 
 namespace dohle::coordinator {
 
-// Names a request that waits for its answer; given by the driver.
+// Identifies a request that is waiting for its response. The shard's driver assigns the IDs.
 using RequestId = uint64_t;
 
 enum class GroupState : uint8_t { kEmpty, kPreparingRebalance, kCompletingRebalance, kStable, kDead };
-// "PreparingRebalance": as DescribeGroups says it.
+// Returns the name that DescribeGroups reports, such as "PreparingRebalance".
 std::string_view ToString(GroupState state);
 
-// Only classic groups are served. The others come from logs that Apache Kafka wrote; we keep their records'
-// keys to be able to delete them.
+// Only classic groups are served. Groups of the other types can exist in logs that Apache Kafka wrote. The
+// keys of their records are kept, so that these groups can be deleted.
 enum class GroupType : uint8_t { kClassic, kConsumer, kShare, kStreams };
 std::string_view ToString(GroupType type);
 
@@ -39,7 +41,7 @@ struct MemberProtocol {
 
 struct Member {
   std::string id;
-  std::optional<std::string> instance_id;  // KIP-345: static if there
+  std::optional<std::string> instance_id;  // Set only for static members (KIP-345).
   std::string client_id;
   std::string client_host;
   int32_t rebalance_timeout_ms = 0;
@@ -47,14 +49,15 @@ struct Member {
   std::vector<MemberProtocol> protocols;  // In the member's order of preference. The names are distinct.
   std::string assignment;                 // Change it only through Group::SetAssignment().
 
-  bool is_new = false;  // has not got its first JoinGroup answer yet
+  bool is_new = false;  // True until the member receives its first JoinGroup response.
   std::optional<RequestId> awaiting_join;
   std::optional<RequestId> awaiting_sync;
   TimerId heartbeat_timer = kNoTimer;
 
-  // Null if the member doesn't speak `protocol`.
+  // Returns the member's metadata for `protocol`, or null if the member does not support that protocol.
   const std::string* MetadataFor(std::string_view protocol) const;
-  // Whoever waits for a join or a sync is alive; a new member is not trusted with that.
+  // Returns whether the member counts as alive without a heartbeat, because it is waiting in JoinGroup or
+  // SyncGroup. This does not apply to a new member, whose client may have given up unnoticed.
   bool HasSatisfiedHeartbeat() const {
     return !is_new && (awaiting_join.has_value() || awaiting_sync.has_value());
   }
@@ -83,69 +86,79 @@ class Group {
   const std::optional<std::string>& protocol_name() const { return protocol_name_; }
   const std::optional<std::string>& leader() const { return leader_; }
   bool IsLeader(std::string_view member_id) const { return leader_ && *leader_ == member_id; }
-  // When the group entered its state; -1: unknown, from an old record.
+  // Returns the wall-clock time at which the group entered its state, or -1 if it was loaded from an old
+  // record without that time.
   int64_t state_timestamp_ms() const { return state_timestamp_ms_; }
   bool UsesConsumerProtocol() const { return protocol_type_ && *protocol_type_ == "consumer"; }
-  // Only a place for committed offsets: no protocol, never had members.
+  // Returns whether the group only stores committed offsets, which means that it has never had members.
   bool IsSimple() const { return !protocol_type_ && Is(GroupState::kEmpty) && pending_joins_.empty(); }
 
-  // What a record says (GroupMetadataValue); members are added by AddMember, then ComputeSubscriptions.
+  // Restores the state from a GroupMetadataValue. The caller then adds the members with AddMember() and calls
+  // ComputeSubscriptions().
   void Restore(int32_t generation, std::optional<std::string> protocol_type,
                std::optional<std::string> protocol_name, std::optional<std::string> leader,
                int64_t state_timestamp_ms, GroupState state);
 
-  // Members, in the order in which they came.
+  // Returns the members in the order in which they joined.
   std::list<Member>& members() { return members_; }
   const std::list<Member>& members() const { return members_; }
   Member* FindMember(std::string_view id);
+  // Returns the member ID of the static member with `instance_id`, or null if there is none.
   const std::string* StaticMemberId(std::string_view instance_id) const;
   size_t static_member_count() const { return static_members_.size(); }
-  // `protocol_type` becomes the group's if it is the first member. Precondition: Supports(...), the id is
-  // new.
+  // Adds `member`, whose ID must be new and whose protocols must pass Supports(). The first member sets the
+  // group's protocol type to `protocol_type`.
   Member& AddMember(Member member, std::string_view protocol_type);
-  // Returns what was removed; the leadership passes to the next member. Pending members are forgotten too.
+  // Removes the member or pending member `id`. Returns the removed member, or nullopt if `id` was pending or
+  // unknown. If the leader is removed, the oldest remaining member becomes the leader.
   std::optional<Member> RemoveMember(std::string_view id);
-  // Gives the static member another id, in its place. Its waits and timer are taken off it: the caller
-  // answers them.
+  // Changes the ID of a static member and keeps its position. The member's waiting requests and its heartbeat
+  // timer are cleared, so the caller must have answered those requests and cancelled the timer.
   Member& ReplaceStaticMember(std::string_view old_id, std::string new_id);
   void SetProtocols(Member& member, std::vector<MemberProtocol> protocols);
   void SetAssignment(Member& member, std::string_view assignment);
   void AwaitJoin(Member& member, RequestId request);
-  // The waiting JoinGroup, which no longer waits.
+  // Clears and returns the JoinGroup request in which `member` is waiting, if there is one.
   std::optional<RequestId> TakeAwaitingJoin(Member& member);
   size_t awaiting_join_count() const { return awaiting_join_count_; }
 
-  // UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID or none.
+  // Returns UNKNOWN_MEMBER_ID if there is no such member, FENCED_INSTANCE_ID if `instance_id` belongs to
+  // another member ID, and kNone otherwise.
   kafka::ErrorCode ValidateMember(std::string_view member_id,
                                   std::optional<std::string_view> instance_id) const;
 
-  // Members that were told their id and have yet to come back with it (KIP-394), with their session timers.
+  // Returns the pending members with their session timers. A pending member has received a member ID, but has
+  // not joined with it yet (KIP-394).
   const StringMap<TimerId>& pending_joins() const { return pending_joins_; }
-  // The same members, ordered from the oldest to the newest.
+  // Returns the same members, ordered from the oldest to the newest.
   const std::map<TimerId, std::string>& pending_joins_by_age() const { return pending_joins_by_age_; }
   void AddPendingMember(std::string member_id, TimerId session_timer);
-  // Members that have yet to send SyncGroup in this generation.
+  // Returns the members that have not sent SyncGroup in this generation yet.
   StringSet& pending_syncs() { return pending_syncs_; }
 
   bool HasAllMembersJoined() const {
     return members_.size() == awaiting_join_count_ && pending_joins_.empty();
   }
   bool CanRebalance() const;
-  int32_t RebalanceTimeoutMs() const;  // the longest of the members
-  // Whether one of `protocols` is spoken by all members (any will do while the group is empty).
+  int32_t RebalanceTimeoutMs() const;  // Returns the longest rebalance timeout of any member.
+  // Returns whether `protocol_type` matches the group's and all members support one of `protocols`. An empty
+  // group accepts any non-empty type and list.
   bool Supports(std::string_view protocol_type, const std::vector<MemberProtocol>& protocols) const;
-  // The protocol that all members speak and most prefer. Precondition: there are members.
+  // Returns the protocol that most members prefer among those that all members support. The group must have
+  // members.
   std::string SelectProtocol() const;
-  // Keeps the leader if it has rejoined, else takes a member that has; false if there is none.
+  // Keeps the leader if it has rejoined, and otherwise elects a member that has. Returns false if no member
+  // has rejoined.
   bool ElectJoinedLeader();
   void StartNextGeneration(int64_t now_ms);
   void TransitionTo(GroupState state, int64_t now_ms);
 
-  // Topics that the members subscribe to, if they speak the consumer protocol.
+  // Computes the set of topics that the members subscribe to, if the group uses the consumer protocol.
   void ComputeSubscriptions();
   // Returns false if the members use another protocol, or if their subscriptions are malformed or too long.
   bool KnowsSubscriptions() const { return subscribed_topics_.has_value(); }
-  // When we can't know, a group that uses the consumer protocol counts as subscribed.
+  // Returns whether a member subscribes to `topic`. If the subscriptions are unknown, a group that uses the
+  // consumer protocol counts as subscribed.
   bool IsSubscribedTo(std::string_view topic) const;
 
   // Returns the estimated memory of the members and pending members, with their protocols and assignments.
@@ -155,12 +168,13 @@ class Group {
 
   GroupReservation reservation;  // GroupAdmission maintains it.
 
-  bool new_member_added = false;  // while a new group waits for members: extends that wait
+  // True if a member has joined during the initial rebalance delay, which extends that delay.
+  bool new_member_added = false;
   TimerId join_timer = kNoTimer;
   TimerId sync_timer = kNoTimer;
 
   GroupType type = GroupType::kClassic;
-  std::set<std::string> foreign_keys;  // keys of live records of another group type
+  std::set<std::string> foreign_keys;  // The keys of the live records of another group type.
 
  private:
   void CountProtocols(const Member& member, int change);
@@ -178,11 +192,11 @@ class Group {
 
   std::list<Member> members_;
   StringMap<std::list<Member>::iterator> by_id_;
-  StringMap<std::string> static_members_;  // instance id -> member id
+  StringMap<std::string> static_members_;  // Maps each instance ID to its member ID.
   StringMap<TimerId> pending_joins_;
   std::map<TimerId, std::string> pending_joins_by_age_;
   StringSet pending_syncs_;
-  StringMap<size_t> protocol_counts_;  // members that speak it
+  StringMap<size_t> protocol_counts_;  // The number of members that support each protocol.
   size_t awaiting_join_count_ = 0;
   std::optional<TopicSet> subscribed_topics_;
   size_t joined_bytes_ = 0;  // The sum of BytesOf() over `members_`.

@@ -1,4 +1,4 @@
-// The broker properties that rule consumer groups, with Kafka's defaults (GroupCoordinatorConfig of 4.3.1).
+// The broker properties for consumer groups, with the defaults of GroupCoordinatorConfig in Kafka 4.3.1.
 #pragma once
 
 #include <cstddef>
@@ -9,19 +9,22 @@
 namespace dohle::coordinator {
 
 struct GroupConfig {
-  // offsets.topic.num.partitions; as long as the topic isn't there.
+  // offsets.topic.num.partitions. It applies only until the topic exists.
   int32_t offsets_topic_num_partitions = 50;
   kafka::Codec offsets_topic_compression_codec = kafka::Codec::kNone;  // offsets.topic.compression.codec
   int32_t offset_metadata_max_bytes = 4096;                            // offset.metadata.max.bytes
   int64_t offsets_retention_minutes = int64_t{7} * 24 * 60;            // offsets.retention.minutes
   int64_t offsets_retention_check_interval_ms = 600'000;               // offsets.retention.check.interval.ms
-  int32_t offsets_commit_timeout_ms = 5'000;           // offsets.commit.timeout.ms: longest wait for a write
-  int32_t offsets_load_buffer_size = 5 * 1024 * 1024;  // offsets.load.buffer.size: bytes a read while loading
-  int32_t group_min_session_timeout_ms = 6'000;        // group.min.session.timeout.ms
-  int32_t group_max_session_timeout_ms = 1'800'000;    // group.max.session.timeout.ms
-  int32_t group_initial_rebalance_delay_ms = 3'000;    // group.initial.rebalance.delay.ms
-  int32_t group_max_size = INT32_MAX;                  // group.max.size
-  // How long a new member may wait in JoinGroup before it is taken for gone; no property in Kafka either.
+  // offsets.commit.timeout.ms, the longest time that a request waits for its write.
+  int32_t offsets_commit_timeout_ms = 5'000;
+  // offsets.load.buffer.size, the number of bytes per read while a partition is loaded.
+  int32_t offsets_load_buffer_size = 5 * 1024 * 1024;
+  int32_t group_min_session_timeout_ms = 6'000;      // group.min.session.timeout.ms
+  int32_t group_max_session_timeout_ms = 1'800'000;  // group.max.session.timeout.ms
+  int32_t group_initial_rebalance_delay_ms = 3'000;  // group.initial.rebalance.delay.ms
+  int32_t group_max_size = INT32_MAX;                // group.max.size
+  // The time that a new member may wait in JoinGroup before it is removed. Kafka has no property for it
+  // either.
   int32_t new_member_join_timeout_ms = 5 * 60 * 1000;
 
   // The following limits on memory have no counterpart in Kafka and no configuration key. They apply to new

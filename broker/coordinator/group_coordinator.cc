@@ -57,7 +57,7 @@ void AddDescribeError(std::string_view group_id, ErrorCode error, kafka::Describ
   described.error_code = Code(error);
 }
 
-// The response within an answer; `otherwise` with the error if there is none.
+// Returns the response in `answer`. If the operation failed, returns `otherwise` with the error filled in.
 template <typename R>
 R Unwrap(ShardDriver::Answer answer, R otherwise) {
   if (answer.error != ErrorCode::kNone) {
@@ -195,7 +195,7 @@ env::Task<kafka::SyncGroupResponse> GroupCoordinator::SyncGroup(const kafka::Syn
                                                                 int16_t version,
                                                                 std::function<void()> on_consumed,
                                                                 RequestOrigin origin) {
-  // KIP-559: from version 5 on a member says what it takes its group for.
+  // Since version 5, the request must name the group's protocol type and protocol (KIP-559).
   if (version >= 5 && (!request.protocol_type || !request.protocol_name)) {
     co_return SyncError(ErrorCode::kInconsistentGroupProtocol);
   }
@@ -221,7 +221,7 @@ env::Task<kafka::HeartbeatResponse> GroupCoordinator::Heartbeat(const kafka::Hea
     return shard.Heartbeat({id, version, {}, {}}, request, now);
   };
   ShardDriver::Answer answer = co_await ShardFor(request.group_id).Ask(std::move(operation));
-  // While loading nobody's session runs.
+  // Sessions do not expire while the shard is loading, so the heartbeat succeeds.
   if (answer.error == ErrorCode::kCoordinatorLoadInProgress) co_return response;
   co_return Unwrap(std::move(answer), response);
 }
@@ -237,7 +237,7 @@ env::Task<kafka::LeaveGroupResponse> GroupCoordinator::LeaveGroup(const kafka::L
     response.error_code = Code(ErrorCode::kInvalidRequest);
     co_return response;
   }
-  // Before version 3 a member could only leave by itself.
+  // Before version 3, the request names a single member at the top level.
   kafka::LeaveGroupRequest of_one;
   if (version < 3) {
     of_one.group_id = request.group_id;

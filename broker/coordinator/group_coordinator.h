@@ -1,14 +1,14 @@
-// The group coordinator of a broker: drives the shards (group_shard.h) of those partitions of
-// __consumer_offsets that the broker leads. Answers as Apache Kafka 4.3.1's GroupCoordinatorService does for
-// the classic protocol.
+// GroupCoordinator serves the consumer groups of a broker. Each partition of __consumer_offsets that the
+// broker leads is a shard (see group_shard.h). The responses match those of GroupCoordinatorService in Apache
+// Kafka 4.3.1 for the classic group protocol.
 //
-// Each shard lives in a lane. Requests of all shards run concurrently; a member that waits for others
-// (JoinGroup, SyncGroup) waits outside of the lane. Appends of one shard follow each other: what is decided
-// while one is under way goes into the next batch.
+// Each shard has its own lane, so requests for different shards run concurrently. JoinGroup and SyncGroup
+// wait for other members outside the lane. A shard has at most one append in progress, and the records that
+// are produced in the meantime form the next batch.
 //
-// Any thread, on an executor; never from inside a lane. Requests (and the buffers that they borrow from) must
-// live until their task returns; responses own what they carry. Whatever happens, a response is returned:
-// errors are in it.
+// The methods may be called on any executor, but not from inside a lane. A request and the buffers that it
+// refers to must outlive the returned task. Every request gets a response, which owns its data and reports
+// any errors.
 #pragma once
 
 #include <atomic>
@@ -57,9 +57,10 @@ class TopicLookup;
 struct DeletedTopic;
 struct GroupView;
 
+// Identifies the client that sent a request.
 struct RequestOrigin {
-  std::string_view client_id;    // empty if the request has none
-  std::string_view client_host;  // "/127.0.0.1": the address as Java prints it
+  std::string_view client_id;    // Empty if the request has no client ID.
+  std::string_view client_host;  // The client's address in Java's format, such as "/127.0.0.1".
 };
 
 // A snapshot of the coordinator's counters for metrics.
@@ -70,7 +71,7 @@ struct CoordinatorStats {
   uint64_t unreadable_records = 0;  // The number of records that were skipped while shards were loaded.
 };
 
-// Whether topics may be read (or described) by whoever asks. Empty: all of them.
+// Returns whether the client is authorized for a topic. An empty function authorizes all topics.
 using TopicFilter = std::function<bool(std::string_view topic)>;
 
 // Decides whether a partly built response may stay in memory. The coordinator calls the function on the
@@ -81,37 +82,45 @@ using ResponseGate = std::function<bool(size_t response_bytes)>;
 
 class GroupCoordinator {
  public:
+  // The dependencies of the coordinator, which must outlive it.
   struct Parts {
     env::Clock& clock;
     env::Random& random;
-    env::BlockingPool& blocking_pool;  // where partitions are replayed
+    env::BlockingPool& blocking_pool;  // The pool on which partitions are replayed.
     PartitionLog& log;
     const TopicLookup& topics;
-    std::vector<env::Executor*> executors;  // timers of shard i run on executors[i % size]; at least one
+    // The timers of shard i run on executors[i % executors.size()]. The list must not be empty.
+    std::vector<env::Executor*> executors;
   };
   GroupCoordinator(const GroupConfig& config, Parts parts);
-  // No task of it may be under way. Shards that are led are left as they are: resign first.
+  // No task of the coordinator may be in progress. The destructor does not answer waiting requests, so call
+  // OnResigned() for all partitions first.
   ~GroupCoordinator();
 
-  // __consumer_offsets is there and has so many partitions, however many the configuration asks for. None of
-  // them may be led; from the thread that tells of leadership.
+  // Sets the number of shards to the actual partition count of __consumer_offsets, which overrides the
+  // configured one. This broker must not lead any of the partitions yet. Call it on the thread that reports
+  // leadership changes.
   void OnTopicFound(int32_t partitions);
-  // Leadership, in the order of the metadata log. Return at once: loading goes on by itself, and until it is
-  // done requests are answered with COORDINATOR_LOAD_IN_PROGRESS. Resigning answers all who wait with
+  // These methods report leadership changes, and must be called in the order of the metadata log. They return
+  // immediately. After OnElected(), the shard loads in the background, and requests get
+  // COORDINATOR_LOAD_IN_PROGRESS until it is done. OnResigned() fails all waiting requests with
   // NOT_COORDINATOR.
   void OnElected(PartitionIndex partition, LeaderEpoch leader_epoch);
   void OnResigned(PartitionIndex partition, LeaderEpoch leader_epoch);
-  // Its topic is gone. Another one of that name begins at epoch 0 again.
+  // Unloads the shard because __consumer_offsets was deleted. If the topic is recreated, its leader epochs
+  // may start at 0 again.
   void OnDeleted(PartitionIndex partition);
-  // Topics are gone from the metadata: their offsets go too.
+  // Deletes the committed offsets of topics that were deleted. The work runs in the background.
   void OnTopicsDeleted(std::vector<DeletedTopic> topics);
-  // A transaction's marker is committed in this partition of __consumer_offsets.
+  // Commits or aborts the transactional offsets of `producer`. Call it when the transaction's marker is
+  // committed in this partition of __consumer_offsets.
   env::Task<void> OnTransactionEnded(PartitionIndex partition, ProducerId producer, bool commit);
 
-  // Which partition keeps a group: FindCoordinator answers with its leader.
+  // Returns the partition of __consumer_offsets that stores `group_id`. FindCoordinator responds with the
+  // leader of that partition.
   PartitionIndex PartitionFor(std::string_view group_id) const;
 
-  // Authorisation of groups is the caller's; that of topics is asked for by `may_read`.
+  // The caller must authorize access to the group. The coordinator authorizes topics by calling `may_read`.
   //
   // JoinGroup and SyncGroup call `on_consumed`, if it is set, before they wait for other members. They do not
   // use `origin` and `request` afterwards, so the caller may free them.
@@ -126,14 +135,14 @@ class GroupCoordinator {
                                                       int16_t version, TopicFilter may_read,
                                                       RequestOrigin origin = {});
   // A group, topic or partition that the request repeats appears in the response only once.
-  // `may_describe_group`: groups that it refuses are answered with GROUP_AUTHORIZATION_FAILED.
+  // A group that `may_describe_group` rejects gets the error GROUP_AUTHORIZATION_FAILED.
   env::Task<kafka::OffsetFetchResponse> OffsetFetch(const kafka::OffsetFetchRequest& request, int16_t version,
                                                     TopicFilter may_describe_group, TopicFilter may_describe,
                                                     ResponseGate may_hold = nullptr);
   env::Task<kafka::OffsetDeleteResponse> OffsetDelete(const kafka::OffsetDeleteRequest& request,
                                                       TopicFilter may_read);
-  // Without authorized_operations, which the caller fills in. Answers in no order, and once for each distinct
-  // group.
+  // Describes each distinct group once, in no particular order. The caller must fill in
+  // authorized_operations.
   env::Task<kafka::DescribeGroupsResponse> DescribeGroups(std::vector<std::string_view> group_ids,
                                                           int16_t version, ResponseGate may_hold = nullptr);
   env::Task<kafka::ListGroupsResponse> ListGroups(const kafka::ListGroupsRequest& request,
@@ -151,16 +160,17 @@ class GroupCoordinator {
   int32_t partition_count() const { return static_cast<int32_t>(shards()->size()); }
 
  private:
-  using Shards = std::vector<ShardDriver*>;  // by partition
+  using Shards = std::vector<ShardDriver*>;  // Indexed by partition.
 
   std::shared_ptr<const Shards> shards() const { return shards_.load(std::memory_order_acquire); }
-  ShardDriver* Find(PartitionIndex partition) const;  // null: there is no such partition
+  ShardDriver* Find(PartitionIndex partition) const;  // Returns null if there is no such partition.
   ShardDriver& ShardFor(std::string_view group_id) const;
 
   const GroupConfig config_;
   Parts parts_;
   const std::shared_ptr<GroupBudget> budget_;
-  // All that there ever were: requests may be under way in one that isn't in `shards_` any more.
+  // All drivers that were ever created. A driver that is no longer in `shards_` may still have requests in
+  // progress.
   std::vector<std::shared_ptr<ShardDriver>> drivers_;
   std::atomic<std::shared_ptr<const Shards>> shards_;
 };

@@ -1,5 +1,5 @@
-// The offset requests: topics are resolved and checked against the cluster's metadata, then the shard
-// decides.
+// Handles OffsetCommit, OffsetFetch and OffsetDelete. Topics are resolved and checked against the cluster's
+// metadata before the request goes to the shard.
 #include <algorithm>
 #include <utility>
 
@@ -143,7 +143,7 @@ FetchedGroup GroupFailed(const FetchGroupRequest& request, ErrorCode error, int1
     failed.error_code = Code(error);
     return failed;
   }
-  // There is no place for a group's error, so every partition gets it.
+  // This version has no group-level error code, so every partition gets the error.
   if (!request.topics) return failed;
   for (const auto& topic : *request.topics) {
     auto& fetched = failed.topics.emplace_back();
@@ -254,7 +254,8 @@ kafka::OffsetFetchResponse ToResponse(std::vector<FetchedGroup> groups, int16_t 
   return response;
 }
 
-// Takes the topics out of `request` that can't be fetched and names the others; returns what to say of those.
+// Resolves the topic names in `request` and removes the topics that are unknown or unauthorized. Returns the
+// error entries for the removed topics.
 std::vector<kafka::OffsetFetchResponse::OffsetFetchResponseTopics> TakeUnreadable(
     FetchGroupRequest& request, int16_t version, const TopicLookup& topics, const TopicFilter& may_describe) {
   std::vector<kafka::OffsetFetchResponse::OffsetFetchResponseTopics> unreadable;

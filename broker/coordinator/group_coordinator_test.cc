@@ -1,4 +1,5 @@
-// The driver, in a simulated world: lanes, group commit, time, loading, losing the partition.
+// Tests the coordinator and its shard drivers in the simulator: group commit, timeouts, loading and
+// leadership changes.
 #include "broker/coordinator/group_coordinator.h"
 
 #include <gtest/gtest.h>
@@ -64,7 +65,7 @@ class FakeLog : public PartitionLog {
   Status failure;
   Status read_failure;  // Returned by every read except the first one of a load.
   int appends = 0;
-  size_t largest = 0;  // batch
+  size_t largest = 0;  // The size of the largest batch.
   size_t max_batch_bytes = 1 << 20;
   std::map<PartitionIndex, std::string> bytes;
   std::map<PartitionIndex, int64_t> next;
@@ -92,7 +93,7 @@ class GroupCoordinatorTest : public testing::Test {
         node_(world_.AddNode("a", 2)) {
     config_.offsets_topic_num_partitions = 4;
     config_.group_initial_rebalance_delay_ms = 100;
-    config_.offsets_load_buffer_size = 300;  // so that loading takes several reads
+    config_.offsets_load_buffer_size = 300;  // Loading takes several reads.
     Start();
   }
   ~GroupCoordinatorTest() override {
@@ -121,7 +122,7 @@ class GroupCoordinatorTest : public testing::Test {
     return env::RunInWorld(world_, *node_.env().executors[0], std::move(task)).value();
   }
 
-  // Of the group g.
+  // Returns the request of a new member of the group "g".
   static kafka::JoinGroupRequest NewMember() {
     kafka::JoinGroupRequest join;
     join.group_id = "g";
@@ -175,11 +176,11 @@ class GroupCoordinatorTest : public testing::Test {
   std::unique_ptr<GroupCoordinator> coordinator_;
 };
 
-TEST_F(GroupCoordinatorTest, AnswersOnlyForWhatItHasLoaded) {
+TEST_F(GroupCoordinatorTest, ServesOnlyLoadedPartitions) {
   EXPECT_EQ(CommitError(Commit("g", 1)), Code(ErrorCode::kNotCoordinator));
   EXPECT_EQ(Fetched("g"), -1000 * Code(ErrorCode::kNotCoordinator));
   ElectAll(1);
-  world_.RunFor(absl::Milliseconds(1));  // less than a read takes
+  world_.RunFor(absl::Milliseconds(1));  // This is shorter than one read.
   EXPECT_EQ(CommitError(Commit("g", 1)), Code(ErrorCode::kCoordinatorLoadInProgress));
   kafka::HeartbeatRequest heartbeat;
   heartbeat.group_id = "g";
@@ -193,7 +194,7 @@ TEST_F(GroupCoordinatorTest, AnswersOnlyForWhatItHasLoaded) {
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(CommitError(Commit("g", 2)), Code(ErrorCode::kNotCoordinator));
   EXPECT_TRUE(Do(coordinator_->ListGroups(list)).groups.empty());
-  // An election of long ago.
+  // An election with a stale epoch is ignored.
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(CommitError(Commit("g", 2)), Code(ErrorCode::kNotCoordinator));
@@ -202,7 +203,7 @@ TEST_F(GroupCoordinatorTest, AnswersOnlyForWhatItHasLoaded) {
   EXPECT_EQ(Fetched("g"), 1);
 }
 
-TEST_F(GroupCoordinatorTest, WhatComesWhileAnAppendIsUnderWayGoesIntoTheNext) {
+TEST_F(GroupCoordinatorTest, BatchesWritesDuringAnAppend) {
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));
   std::vector<kafka::OffsetCommitRequest> requests;
@@ -218,7 +219,7 @@ TEST_F(GroupCoordinatorTest, WhatComesWhileAnAppendIsUnderWayGoesIntoTheNext) {
   }
   EXPECT_LE(log_.appends, 3);
   EXPECT_GE(log_.appends, 2);
-  // Executors don't keep an order between each other.
+  // Requests on different executors can be reordered.
   EXPECT_GE(Fetched("g"), 98);
 }
 
@@ -252,7 +253,7 @@ TEST_F(GroupCoordinatorTest, AWriteThatIsTooLargeFailsAlone) {
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));
   log_.max_batch_bytes = 1000;
-  // The first is being appended while the others queue up.
+  // The first write is being appended while the others queue up.
   std::vector<kafka::OffsetCommitRequest> requests;
   for (int i = 0; i < 4; ++i) requests.push_back(Commit("g", 10 + i, i % 3));
   requests[2].topics[0].partitions[0].committed_metadata = kafka::Text(std::string(2000, 'x'));
@@ -269,8 +270,8 @@ TEST_F(GroupCoordinatorTest, AWriteThatIsTooLargeFailsAlone) {
   EXPECT_EQ(Fetched("g"), 13);
 }
 
-// As groups of many members have it.
-TEST_F(GroupCoordinatorTest, WhatIsTooLargeMayBeCompressed) {
+// Groups with many members produce such large records.
+TEST_F(GroupCoordinatorTest, CompressionLetsLargeWriteFit) {
   config_.offsets_topic_compression_codec = kafka::Codec::kZstd;
   Start();
   ElectAll(1);
@@ -286,10 +287,10 @@ TEST_F(GroupCoordinatorTest, WhatIsTooLargeMayBeCompressed) {
   EXPECT_EQ(Fetched("g"), 7);
 }
 
-TEST_F(GroupCoordinatorTest, WhatWaitsToBeWrittenIsBounded) {
+TEST_F(GroupCoordinatorTest, LimitsQueuedWrites) {
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));
-  log_.delay = absl::Minutes(2);  // for want of replicas in sync
+  log_.delay = absl::Minutes(2);  // Appends stall, as with too few in-sync replicas.
   kafka::OffsetCommitRequest large = Commit("g", 1);
   large.topics[0].partitions[0].committed_metadata = kafka::Text(std::string(4000, 'x'));
   std::vector<std::shared_ptr<std::optional<kafka::OffsetCommitResponse>>> responses;
@@ -309,7 +310,7 @@ TEST_F(GroupCoordinatorTest, WhatWaitsToBeWrittenIsBounded) {
   EXPECT_EQ(Fetched("g"), 2);
 }
 
-TEST_F(GroupCoordinatorTest, AGroupsWholeLife) {
+TEST_F(GroupCoordinatorTest, RunsFullGroupLifecycle) {
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));
   kafka::JoinGroupRequest join = NewMember();
@@ -331,7 +332,7 @@ TEST_F(GroupCoordinatorTest, AGroupsWholeLife) {
   const kafka::SyncGroupResponse synced = Do(coordinator_->SyncGroup(sync, 3));
   EXPECT_EQ(synced.error_code, 0);
   EXPECT_EQ(synced.assignment.view(), "mine");
-  // Another leader, from the same log: the member lives on.
+  // The member survives when the shard is reloaded from the log.
   ResignAll(2);
   ElectAll(3);
   world_.RunFor(absl::Seconds(1));
@@ -343,7 +344,7 @@ TEST_F(GroupCoordinatorTest, AGroupsWholeLife) {
   ASSERT_EQ(g.members.size(), 1u);
   EXPECT_EQ(g.members[0].member_assignment.view(), "mine");
   EXPECT_EQ(g.members[0].client_host.view(), "/127.0.0.1");
-  // It is silent: its session ends, by the clock alone.
+  // The member sends no heartbeats, so a timer expires its session.
   world_.RunFor(absl::Seconds(7));
   ids = {"g"};
   EXPECT_EQ(Do(coordinator_->DescribeGroups(ids, 6)).groups.at(0).group_state.view(), "Empty");
@@ -351,7 +352,7 @@ TEST_F(GroupCoordinatorTest, AGroupsWholeLife) {
   EXPECT_EQ(Do(coordinator_->DeleteGroups(ids)).results.at(0).error_code, Code(ErrorCode::kGroupIdNotFound));
 }
 
-TEST_F(GroupCoordinatorTest, WhoWaitsIsToldWhenThePartitionMoves) {
+TEST_F(GroupCoordinatorTest, FailsWaitingRequestsWhenLeadershipIsLost) {
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));
   const kafka::JoinGroupRequest join = NewMember();
@@ -366,7 +367,7 @@ TEST_F(GroupCoordinatorTest, WhoWaitsIsToldWhenThePartitionMoves) {
   ASSERT_TRUE(committing->has_value());
 }
 
-TEST_F(GroupCoordinatorTest, AppendsThatFailOrTakeTooLong) {
+TEST_F(GroupCoordinatorTest, ReportsFailedAndTimedOutAppends) {
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(CommitError(Commit("g", 1)), 0);
@@ -385,14 +386,14 @@ TEST_F(GroupCoordinatorTest, AppendsThatFailOrTakeTooLong) {
   EXPECT_EQ(Fetched("g"), 3);
 }
 
-TEST_F(GroupCoordinatorTest, TopicsAreResolvedAsTheVersionAsks) {
+TEST_F(GroupCoordinatorTest, ResolvesTopicsByNameOrIdDependingOnVersion) {
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));
   for (const int16_t version : {int16_t{2}, int16_t{9}, int16_t{10}})
     EXPECT_EQ(CommitError(Commit("g", 7), version), 0);
   for (const int16_t version : {int16_t{1}, int16_t{7}, int16_t{8}, int16_t{10}})
     EXPECT_EQ(Fetched("g", version), 7);
-  kafka::OffsetCommitRequest request = Commit("g", 8, 3);  // no such partition
+  kafka::OffsetCommitRequest request = Commit("g", 8, 3);  // Partition 3 does not exist.
   auto& unknown = request.topics.emplace_back();
   unknown.name = "unknown";
   unknown.topic_id = Uuid(9, 9);
@@ -528,15 +529,15 @@ TEST_F(GroupCoordinatorTest, RepeatedElementsAreAnsweredOnce) {
             Code(ErrorCode::kInvalidRequest));
 }
 
-TEST(GroupPartition, IsJavasHash) {
-  // From java.lang.String.hashCode.
+TEST(GroupPartition, MatchesJavaStringHash) {
+  // The expected values come from java.lang.String.hashCode().
   EXPECT_EQ(kafka::JavaHash(""), 0);
   EXPECT_EQ(kafka::JavaHash("a"), 97);
   EXPECT_EQ(kafka::JavaHash("polygenelubricants"), INT32_MIN);
-  EXPECT_EQ(kafka::JavaHash("\xc3\xa4"), 228);                         // one unit
-  EXPECT_EQ(kafka::JavaHash("\xf0\x9f\x90\xa6"), 55357 * 31 + 56358);  // a surrogate pair
+  EXPECT_EQ(kafka::JavaHash("\xc3\xa4"), 228);                         // One UTF-16 code unit.
+  EXPECT_EQ(kafka::JavaHash("\xf0\x9f\x90\xa6"), 55357 * 31 + 56358);  // A surrogate pair.
   EXPECT_EQ(kafka::PartitionForGroup("polygenelubricants", 50), PartitionIndex(0));
-  // Where Apache Kafka put them, of 5 partitions.
+  // Apache Kafka stored these groups in partition 3 of 5.
   EXPECT_EQ(kafka::PartitionForGroup("g-classic", 5), PartitionIndex(3));
   EXPECT_EQ(kafka::PartitionForGroup("g-new", 5), PartitionIndex(3));
 }

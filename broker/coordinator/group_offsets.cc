@@ -15,7 +15,7 @@ using kafka::ErrorCode;
 constexpr std::string_view kModule = "coordinator";
 constexpr int16_t kFirstVersionWithGroupIdNotFound = 9;
 
-// The length of `utf8` as Java counts it, which is what the limit is held against.
+// Returns the number of UTF-16 code units in `utf8`, because Kafka applies its limit to Java's string length.
 size_t Utf16Length(std::string_view utf8) {
   size_t length = 0;
   for (const char c : utf8) {
@@ -97,7 +97,8 @@ ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetComm
       return call.version >= kFirstVersionWithGroupIdNotFound ? ErrorCode::kGroupIdNotFound
                                                               : ErrorCode::kIllegalGeneration;
     }
-    // From a tool or from a consumer that needs no members: a group that only holds offsets.
+    // The commit comes from a tool or from a consumer with manual assignment. It creates a group that only
+    // stores offsets.
     return CheckAdmission(core_.TryCreateGroup(request.group_id, growth), call, request.group_id);
   }
   if (generation < 0 && group->Is(GroupState::kEmpty)) return ErrorCode::kNone;
@@ -213,7 +214,7 @@ void GroupOffsets::FetchSome(const FetchGroupRequest& request, const OffsetStore
         const auto found = partitions->find(index);
         if (found != partitions->end()) offset = Visible(found->second, stable);
       }
-      // Of a deleted topic of the same name.
+      // The offset belongs to a deleted topic with the same name.
       if (offset != nullptr && !offset->topic_id.is_zero() && !topic.topic_id.is_zero() &&
           offset->topic_id != topic.topic_id) {
         offset = nullptr;
@@ -318,15 +319,15 @@ void GroupOffsets::DeleteGroups(const Call& call, const std::vector<std::string_
 bool GroupOffsets::IsExpired(const CommittedOffset& offset, const Group& group) const {
   const int64_t now_ms = core_.now.wall_ms;
   if (offset.expire_timestamp_ms != kNoExpiry) return now_ms >= offset.expire_timestamp_ms;
-  // A group's offsets stay as long as it has members, and for the retention time after the last has left. The
-  // time of that is unknown in old records.
+  // A group's offsets are kept while it has members, and for the retention time after the last one has left.
+  // Old records lack that time, so the commit time is used instead.
   const bool since_empty =
       group.protocol_type() && group.Is(GroupState::kEmpty) && group.state_timestamp_ms() != -1;
   const int64_t since_ms = since_empty ? group.state_timestamp_ms() : offset.commit_timestamp_ms;
   return now_ms - since_ms >= core_.config.offsets_retention_minutes * 60'000;
 }
 
-// True if the group has nothing left.
+// Erases the expired offsets of `group`. Returns true if the group has no offsets left.
 bool GroupOffsets::ExpireGroup(Group& group, Tombstones& tombstones) {
   const std::string& id = group.id();
   const OffsetStore::Topics* topics = core_.offsets.Find(id);
@@ -385,7 +386,7 @@ bool GroupOffsets::Expire() {
       return false;
     }
     Group& group = *core_.FindGroup(id);
-    // Share groups keep no offsets here, and their records belong to another coordinator too.
+    // Share groups keep no offsets here, and the share coordinator also has state for them.
     if (group.type == GroupType::kShare) continue;
     if (!ExpireGroup(group, tombstones) || group.type != GroupType::kClassic || !group.Is(GroupState::kEmpty))
       continue;

@@ -1,5 +1,8 @@
-// Committed offsets of a shard's groups: commit, fetch, delete, expiry. Pure: acts on a ShardCore. After
+// GroupOffsets commits, fetches, deletes and expires the offsets of a shard's groups. It is modeled on
 // Kafka's OffsetMetadataManager (KIP-211 for expiry, KIP-447 for stable reads, KIP-496 for deletion).
+//
+// The class is part of a shard's state machine: it acts on a ShardCore, performs no I/O and is not
+// thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -28,9 +31,10 @@ class GroupOffsets {
   GroupOffsets(ShardCore& core, Membership& membership, GrowthAnnouncements& growth)
       : core_(core), membership_(membership), growth_(growth) {}
 
-  // Topics carry name and id both, whatever the version: the caller has resolved them.
+  // The caller must have filled in both the name and the ID of each topic, in every request version.
   void Commit(const Call& call, const kafka::OffsetCommitRequest& request);
-  // As above. Of what is committed; if `require_stable` of what is written, answered when that is committed.
+  // Topics must be resolved as for Commit(). Responds with the offsets whose records are replicated. If
+  // `require_stable` is true, it responds with the newest offsets instead, once their records are replicated.
   void Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable);
   void Delete(const Call& call, const kafka::OffsetDeleteRequest& request);
   // Stops after about kMaxBytesPerTurn of records. The response has results for the groups that were handled,

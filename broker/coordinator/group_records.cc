@@ -16,7 +16,7 @@ namespace {
 
 constexpr int16_t kGroupValueVersion = 3;
 constexpr int16_t kOffsetValueVersion = 4;
-constexpr int16_t kOffsetValueVersionWithExpiry = 1;  // the only version that can say when it expires
+constexpr int16_t kOffsetValueVersionWithExpiry = 1;  // Only this version has an expiry time.
 
 Record MakeTombstone(StatusOr<std::string> key) {
   if (!key.ok()) return {"", std::nullopt, /*encoding_failed=*/true};

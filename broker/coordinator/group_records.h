@@ -1,6 +1,6 @@
-// The records of __consumer_offsets: keys and values as Kafka 4.3.1 writes them
-// (GroupCoordinatorRecordHelpers: GroupMetadataValue version 3, OffsetCommitValue version 4, or 1 if the
-// commit brought its own retention).
+// Encodes the records of __consumer_offsets like GroupCoordinatorRecordHelpers in Kafka 4.3.1. Groups use
+// version 3 of GroupMetadataValue. Offsets use version 4 of OffsetCommitValue, or version 1 if the commit
+// specified its own retention time. The functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ enum class GroupType : uint8_t;
 
 struct Record {
   std::string key;
-  std::optional<std::string> value;  // nothing: a tombstone
+  std::optional<std::string> value;  // A record without a value is a tombstone.
   // True if a field was too long to be encoded. The key and the value are then meaningless, and the driver
   // refuses the write that contains the record.
   bool encoding_failed = false;
@@ -26,16 +26,17 @@ struct Record {
   size_t size() const { return key.size() + (value ? value->size() : 0); }
 };
 
-// Of the group as it stands, which has a protocol if it has members. `assignments` by member id; a member
-// without one is written with an empty one.
+// Returns the record for the current state of `group`, which must have a protocol if it has members.
+// `assignments` is indexed by member ID. A member without an entry gets an empty assignment.
 Record GroupRecord(const Group& group, const StringMap<std::string>& assignments);
-Record EmptyGroupRecord(const Group& group);  // of a group that has just been created
+Record EmptyGroupRecord(const Group& group);  // Returns the first record of a new group.
 Record GroupTombstone(std::string_view group_id);
 Record OffsetRecord(std::string_view group_id, std::string_view topic, int32_t partition,
                     const CommittedOffset& offset);
 Record OffsetTombstone(std::string_view group_id, std::string_view topic, int32_t partition);
 
-// Which group type keeps records of `record_type`; nothing for types that we don't know.
+// Returns the type of the non-classic groups that write records of `record_type`, or nullopt if there is
+// none.
 std::optional<GroupType> TypeOfForeignRecord(int16_t record_type);
 
 }  // namespace dohle::coordinator

@@ -167,8 +167,9 @@ void GroupShard::StartLoading(Instant now) {
 Effects GroupShard::OnLoaded(Instant now) {
   core_.now = now;
   core_.set_loading(false);
-  // Begun under Apache's transaction coordinator. None here would ever end them, and consumers that ask for
-  // stable offsets would wait for ever. So their commit is refused (WriteTxnMarkers).
+  // Open transactions were started under Apache Kafka's transaction coordinator. Dohle has none that could
+  // end them, so consumers that request stable offsets would wait forever. The transactions are therefore
+  // discarded, and WriteTxnMarkers refuses to commit them.
   core_.offsets.ForgetTransactions();
   for (const auto& [id, slot] : core_.groups()) core_.SettleGroup(id);
   membership_.OnLoaded();

@@ -1,14 +1,18 @@
-// GroupShard: all groups of one partition of __consumer_offsets, as a pure state machine. Operations and
-// timers go in; records to append and answers come out (Effects). Not thread-safe; the driver
-// (GroupCoordinator) keeps it in a lane, appends the records and tells how that went:
+// GroupShard is the state machine for all groups in one partition of __consumer_offsets. It performs no I/O.
+// Its inputs are requests and the passage of time, and it returns Effects, which are records to append and
+// responses to send. The class is not thread-safe. ShardDriver keeps it in a lane, appends the records and
+// reports the result:
 //
 //   Effects effects = shard.Join(call, request, now);
-//   … append effects.writes in order, then shard.OnWritten(position of the last, its base offset, now) …
+//   // Append effects.writes in order, and then:
+//   effects = shard.OnWritten(effects.writes.back().position, base_offset, now);
 //
-// An operation's state counts from when it is decided; answers that depend on records wait until those are
-// committed; a failed write takes the state back, with everything that was decided on it (after Kafka's
-// CoordinatorRuntime). Every Call gets one answer or none; an answer to an id that nobody waits for is to be
-// ignored.
+// As in Kafka's CoordinatorRuntime, an operation changes the state immediately, but a response that depends
+// on records is held until they are committed. A failed write reverts its changes and those of all later
+// writes.
+//
+// The driver must send only the first response to each Call, and ignore responses for which no request is
+// waiting.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +35,7 @@
 
 namespace dohle::coordinator {
 
-// What metrics and tools see of a group; borrowed, valid during the visit.
+// A read-only view of a group for metrics and tools. It is only valid during the visit.
 struct GroupView {
   struct Offset {
     std::string_view topic;
@@ -60,13 +64,14 @@ class GroupShard {
   Status Replay(Offset offset, ProducerId producer, std::string_view key,
                 std::optional<std::string_view> value);
   Effects OnLoaded(Instant now);
-  // The shard's partition has another leader now: answers all who wait. The shard is of no use afterwards.
+  // Fails all waiting requests because this broker no longer leads the partition. The shard must not be used
+  // afterwards.
   Effects OnUnloaded();
 
   Effects Join(const Call& call, const kafka::JoinGroupRequest& request, Instant now);
   Effects Sync(const Call& call, const kafka::SyncGroupRequest& request, Instant now);
   Effects Heartbeat(const Call& call, const kafka::HeartbeatRequest& request, Instant now);
-  // `members` is filled whatever the version.
+  // The caller must fill in `request.members`, even for versions that lack this field.
   Effects Leave(const Call& call, const kafka::LeaveGroupRequest& request, Instant now);
   // Topics carry both their name and their id in every version. A commit for a reserved group is a growth
   // announcement (growth_announcements.h).
@@ -77,24 +82,26 @@ class GroupShard {
   Effects DeleteGroups(const Call& call, const std::vector<std::string_view>& group_ids, Instant now);
   // Removes a limited number of offsets. If `finished` is set to false, the caller must call it again.
   Effects OnTopicsDeleted(const std::vector<DeletedTopic>& topics, Instant now, bool* finished = nullptr);
-  Effects Expire(Instant now);  // also done by itself every offsets.retention.check.interval.ms
+  // Deletes expired offsets and groups. Advance() also does this every offsets.retention.check.interval.ms.
+  Effects Expire(Instant now);
 
-  // Of what is committed.
+  // These methods report only groups whose creation is committed.
   kafka::DescribeGroupsResponse::DescribedGroup Describe(std::string_view group_id, int16_t version) const;
   void List(const GroupFilter& filter, std::vector<kafka::ListGroupsResponse::ListedGroup>* groups) const;
 
-  // A transaction's marker has been written to the partition, or is replayed.
+  // Commits or aborts the offsets of `producer`. Call it when its transaction marker is written or replayed.
   void EndTransaction(ProducerId producer, bool commit) { core_.offsets.EndTransaction(producer, commit); }
 
-  // All writes up to `position` are committed; the first record that wasn't yet lies at `base_offset`.
+  // Reports that all writes up to `position` are committed. `base_offset` is the log offset of the first
+  // record that was not committed before.
   Effects OnWritten(WritePosition position, Offset base_offset, Instant now);
-  // The writes that are not committed failed, all of them.
+  // Reports that all uncommitted writes have failed, and reverts their changes.
   Effects OnWriteFailed(kafka::ErrorCode error, Instant now);
-  // Those from `first` on, all of the last operation, can't be written. They fail alone: nothing was decided
-  // on them yet.
+  // Reports that the writes from `first` onwards will not be attempted. They must all come from the last
+  // operation. Earlier writes are not affected, because nothing depends on the refused ones yet.
   Effects OnWritesRefused(WritePosition first, kafka::ErrorCode error, Instant now);
 
-  // When Advance is due at the latest.
+  // Returns the time at which Advance() must be called next.
   env::MonotonicTime NextDeadline() const { return core_.NextDeadline(); }
   // Handles due timers, but only a limited number. NextDeadline() is in the past if more of them are due.
   Effects Advance(Instant now);
@@ -111,8 +118,8 @@ class GroupShard {
   }
   size_t group_count() const { return core_.groups().size(); }
   size_t offset_count() const { return core_.offsets.size(); }
-  // For tests: what a replay of the records must bring back, as text. Groups that are between two generations
-  // show by their names only.
+  // Returns a text form of the state that a replay of the log must restore, for tests. For a group that is
+  // rebalancing, it omits the generation and the members.
   std::string DumpDurable() const;
 
  private:

@@ -1,4 +1,5 @@
-// Loading: records of __consumer_offsets to state. Apache Kafka may have written them, of any version.
+// Rebuilds the state of a shard from the records of __consumer_offsets. Any version of Apache Kafka may have
+// written these records.
 #include <utility>
 
 #include "broker/coordinator/group_shard.h"
@@ -25,7 +26,7 @@ Member ToMember(const kafka::GroupMetadataValue::MemberMetadata& written, std::s
   member.client_id = written.client_id.view();
   member.client_host = written.client_host.view();
   member.session_timeout_ms = written.session_timeout;
-  // Version 0 had one time-out for both.
+  // Version 0 has no rebalance timeout and uses the session timeout instead.
   member.rebalance_timeout_ms =
       written.rebalance_timeout == -1 ? written.session_timeout : written.rebalance_timeout;
   member.protocols.push_back({std::string(protocol), std::string(written.subscription.view())});
@@ -167,7 +168,7 @@ void GroupShard::ResetUnreadableGroup(std::string_view group_id) {
   core_.PutGroup(std::move(group));
 }
 
-// Keys of all other groups' records begin with the group's id, strings in the old form.
+// The keys of all other group types start with the group ID, encoded as a non-flexible string.
 Status GroupShard::ReplayForeign(GroupType type, std::string_view key, bool tombstone) {
   kafka::Reader reader(key);
   reader.Int16();
@@ -183,7 +184,7 @@ Status GroupShard::ReplayForeign(GroupType type, std::string_view key, bool tomb
   if (group == nullptr) return OkStatus();
   group->foreign_keys.erase(std::string(key));
   if (!group->foreign_keys.empty() || group->type == GroupType::kClassic) return OkStatus();
-  // Its offsets, if any, are now those of a group without members.
+  // Any remaining offsets now belong to a classic group without members.
   group->type = GroupType::kClassic;
   if (!core_.offsets.HasAny(group_id)) core_.RemoveGroup(group_id);
   return OkStatus();

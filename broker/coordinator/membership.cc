@@ -1,4 +1,4 @@
-// The way from one generation to the next, heartbeats, leaving, and the time-outs.
+// Implements the transitions between generations, Heartbeat, LeaveGroup and the timeouts.
 #include "broker/coordinator/membership.h"
 
 #include <algorithm>
@@ -12,7 +12,8 @@ namespace {
 
 using kafka::ErrorCode;
 
-// Between two looks at a group that nobody has rejoined. Members name their time-outs themselves, 0 ms too.
+// The minimum time between two checks of a group in which no member has rejoined. Clients choose their own
+// rebalance timeouts, and a timeout of 0 ms would otherwise cause a busy loop.
 constexpr int32_t kLeastRejoinWaitMs = 100;
 
 }  // namespace
@@ -39,7 +40,7 @@ void Membership::PrepareRebalance(Group& group, std::string_view reason) {
   log::LimitedInfo(kModule, "group {}: rebalance of generation {}: {}", group.id(), group.generation(),
                    reason);
   if (is_initial) {
-    // The group is new: more members will come, and each would start another rebalance.
+    // More members are likely to join an empty group soon. Without a delay, each would cause a rebalance.
     const int32_t delay_ms = core_.config.group_initial_rebalance_delay_ms;
     Timer timer{TimerKind::kInitialRebalance, group.id(), ""};
     timer.delay_ms = delay_ms;
@@ -80,7 +81,7 @@ void Membership::CompleteJoin(Group& group) {
     Remove(group, id);
   }
   if (!group.ElectJoinedLeader() && !group.members().empty()) {
-    // Only static members, and none has rejoined: they have until their sessions end.
+    // Only static members remain, and none has rejoined. They may rejoin until their sessions expire.
     ArmJoin(group, {TimerKind::kJoin, group.id(), ""},
             std::max(group.RebalanceTimeoutMs(), kLeastRejoinWaitMs));
     return;
@@ -88,8 +89,7 @@ void Membership::CompleteJoin(Group& group) {
   group.StartNextGeneration(core_.now.wall_ms);
   if (group.Is(GroupState::kEmpty)) {
     log::LimitedInfo(kModule, "group {}: empty in generation {}", group.id(), group.generation());
-    // If this fails the generation before comes to life again with the next coordinator, and its members
-    // expire.
+    // If this write fails, the next coordinator loads the previous generation, whose members then expire.
     std::vector<Record> records;
     records.push_back(GroupRecord(group, {}));
     core_.AppendRecords(std::move(records));
@@ -169,7 +169,7 @@ void Membership::Leave(const Call& call, const kafka::LeaveGroupRequest& request
 
 ErrorCode Membership::LeaveOne(Group& group, const kafka::LeaveGroupRequest::MemberIdentity& who) {
   if (who.member_id.empty()) {
-    // An administrator removes a static member by its name.
+    // An administrator removes a static member by its instance ID.
     const std::string* id = who.group_instance_id ? group.StaticMemberId(*who.group_instance_id) : nullptr;
     if (id == nullptr) return ErrorCode::kUnknownMemberId;
     Remove(group, std::string(*id));
@@ -192,7 +192,7 @@ void Membership::Remove(Group& group, std::string_view member_id) {
   const std::optional<Member> removed = group.RemoveMember(member_id);
   if (!removed) return;
   core_.timers.Cancel(removed->heartbeat_timer);
-  // UNKNOWN_MEMBER_ID makes a client that is still there join anew.
+  // UNKNOWN_MEMBER_ID makes a live client join again as a new member.
   if (removed->awaiting_join)
     core_.Answer(*removed->awaiting_join, JoinError("", ErrorCode::kUnknownMemberId));
   if (removed->awaiting_sync) core_.Answer(*removed->awaiting_sync, SyncError(ErrorCode::kUnknownMemberId));
@@ -281,7 +281,7 @@ env::MonotonicTime Membership::In(int32_t delay_ms) const {
   return core_.now.monotonic + absl::Milliseconds(delay_ms);
 }
 
-// As java.util.UUID prints a random id.
+// Returns `prefix`, a dash and a random UUID in the format of java.util.UUID.
 std::string Membership::NewMemberId(std::string_view prefix) {
   const Uuid id = core_.random.NextUuid();
   std::string text(prefix);

@@ -1,6 +1,9 @@
-// The classic rebalance protocol of a shard's groups: JoinGroup, SyncGroup, Heartbeat, LeaveGroup and the
-// time-outs between them. Pure: acts on a ShardCore. After the classic parts of Kafka's GroupMetadataManager,
-// whose answers it gives (KIP-62, 134, 345, 394, 559, 800, 814).
+// Membership implements the classic rebalance protocol for a shard's groups: JoinGroup, SyncGroup, Heartbeat,
+// LeaveGroup and their timeouts. Its responses match those of Kafka's GroupMetadataManager (KIP-62, KIP-134,
+// KIP-345, KIP-394, KIP-559, KIP-800, KIP-814).
+//
+// The class is part of a shard's state machine: it acts on a ShardCore, performs no I/O and is not
+// thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -17,16 +20,17 @@
 
 namespace dohle::coordinator {
 
-// Who asks, and in which version.
+// Identifies a request, its API version and its client.
 struct Call {
   RequestId id = 0;
   int16_t version = 0;
   std::string_view client_id;
-  std::string_view client_host;  // as Java prints an InetAddress without a name: "/127.0.0.1"
+  std::string_view client_host;  // The client's address in Java's format, such as "/127.0.0.1".
 };
 
 class Membership {
  public:
+  // `core` must outlive this object.
   explicit Membership(ShardCore& core) : core_(core) {}
 
   void Join(const Call& call, const kafka::JoinGroupRequest& request);
@@ -35,10 +39,10 @@ class Membership {
   void Leave(const Call& call, const kafka::LeaveGroupRequest& request);
 
   void OnTimer(const TimerQueue::Due& due);
-  // The shard has been loaded: members get their time to show that they live.
+  // Starts the session timers of all members after the shard has been loaded.
   void OnLoaded();
 
-  // The member is alive: its session starts anew.
+  // Restarts the session timer of `member`.
   void RenewSession(Group& group, Member& member) { ArmHeartbeat(group, member, member.session_timeout_ms); }
 
  private:
@@ -94,7 +98,7 @@ class Membership {
   kafka::ErrorCode LeaveOne(Group& group, const kafka::LeaveGroupRequest::MemberIdentity& who);
   void ExpireMember(Group& group, const TimerQueue::Due& due);
   void RemoveSilentMember(Group& group, std::string_view member_id);
-  // Removes it with its timer, and answers what it waits for.
+  // Removes the member, cancels its timer and fails its waiting requests.
   void Remove(Group& group, std::string_view member_id);
 
   void ArmHeartbeat(Group& group, Member& member, int32_t timeout_ms);

@@ -1,4 +1,4 @@
-// JoinGroup: who gets in, under which id, and whether that takes a rebalance.
+// Implements JoinGroup: it admits members, assigns their IDs, and decides whether a rebalance is needed.
 #include <algorithm>
 #include <utility>
 
@@ -87,8 +87,8 @@ void Membership::Join(const Call& call, const kafka::JoinGroupRequest& request) 
       core_.Answer(call.id, JoinError("", ErrorCode::kInconsistentGroupProtocol));
       return;
     }
-    // Its members spoke a protocol that isn't served here, so none of them lives: the group becomes a classic
-    // one.
+    // The members of this group used a protocol that Dohle does not serve, so none of them can be active. The
+    // group is converted to a classic group.
     for (const std::string& key : group->foreign_keys) records.push_back({key, std::nullopt});
     log::LimitedInfo(kModule, "group {}: becomes a classic group", group_id);
     group = nullptr;
@@ -114,7 +114,7 @@ void Membership::Join(const Call& call, const kafka::JoinGroupRequest& request) 
   if (is_new_group) {
     records.push_back(EmptyGroupRecord(*group));
     core_.AppendRecords(std::move(records), [this, id = call.id](ErrorCode error) {
-      // If the write failed for good the group is gone, and who waits in it has been told.
+      // Other errors revert the group, which fails its waiting requests. A timeout does not.
       if (error == ErrorCode::kRequestTimedOut) core_.Answer(id, JoinError("", ToGroupError(error)));
     });
   }
@@ -159,8 +159,8 @@ bool Membership::AcceptsMember(Group& group, std::string_view member_id) const {
     case GroupState::kDead:
       return true;
     case GroupState::kPreparingRebalance:
-      // Counts those who wait, not the members: the last to rejoin are kicked out if the group is over its
-      // size.
+      // This counts the members that have rejoined, so that the last ones are rejected if the group exceeds
+      // its maximum size.
       return (member != nullptr && member->awaiting_join) || group.awaiting_join_count() < max_size;
     case GroupState::kCompletingRebalance:
     case GroupState::kStable:
@@ -212,7 +212,7 @@ void Membership::JoinAgain(Group& group, Joining& joining) {
   }
   if (group.pending_joins().contains(request.member_id.view())) {
     if (request.group_instance_id) {
-      core_.Answer(id, JoinError("", ErrorCode::kUnknownServerError));  // static members are never pending
+      core_.Answer(id, JoinError("", ErrorCode::kUnknownServerError));  // A static member is never pending.
       return;
     }
     AddMember(group, joining, std::string(request.member_id.view()));
@@ -236,7 +236,7 @@ void Membership::Rejoin(Group& group, Member& member, Joining& joining) {
       UpdateMember(group, member, joining);
       return;
     case GroupState::kCompletingRebalance:
-      // Most likely it has not got the answer to its first try.
+      // The member has probably missed the response to its first attempt.
       if (same) {
         core_.Answer(id, CurrentGeneration(group, member, group.IsLeader(member.id)));
       } else {
@@ -244,7 +244,8 @@ void Membership::Rejoin(Group& group, Member& member, Joining& joining) {
       }
       return;
     case GroupState::kStable:
-      // The leader may know of a reason that its subscription doesn't show, such as new partitions.
+      // The leader may need a rebalance although its subscription is unchanged, for example for new
+      // partitions.
       if (same && !group.IsLeader(member.id)) {
         core_.Answer(id, CurrentGeneration(group, member, false));
       } else {
@@ -297,9 +298,8 @@ void Membership::AddMember(Group& group, Joining& joining, std::string member_id
   }
   Member& added = group.AddMember(std::move(member), request.protocol_type);
   group.AwaitJoin(added, joining.call.id);
-  // It has no id to send heartbeats with, and we may not notice that its connection broke. So that members
-  // whose client gave up don't pile up in a long rebalance, its wait is limited; a client that lives asks
-  // again.
+  // The member cannot send heartbeats yet, and a broken connection may go unnoticed. Its wait is limited, so
+  // that abandoned members do not accumulate during a long rebalance. A live client retries.
   ArmHeartbeat(group, added, core_.config.new_member_join_timeout_ms);
   RebalanceOrCompleteJoin(group,
                           fmt::format("adding new member {}; client reason: {}", added.id, Reason(request)));
@@ -310,7 +310,7 @@ void Membership::UpdateMember(Group& group, Member& member, Joining& joining) {
   member.rebalance_timeout_ms = joining.rebalance_timeout_ms;
   member.session_timeout_ms = joining.request.session_timeout_ms;
   if (const auto earlier = group.TakeAwaitingJoin(member)) {
-    // Its client no longer waits for that one.
+    // The client has abandoned its earlier request.
     core_.Answer(*earlier, JoinError(member.id, ErrorCode::kRebalanceInProgress));
   }
   group.AwaitJoin(member, joining.call.id);
@@ -344,7 +344,7 @@ void Membership::ReplaceStaticMember(Group& group, Joining& joining, std::string
       }
       return;
     case GroupState::kCompletingRebalance:
-      // The leader may have been told the old id, under which the new one would get no assignment.
+      // The leader may have received the old member ID, and would then assign nothing to the new one.
       PrepareRebalance(group, fmt::format("static member {} comes back during a rebalance", member.id));
       return;
     default:
@@ -353,7 +353,7 @@ void Membership::ReplaceStaticMember(Group& group, Joining& joining, std::string
   }
 }
 
-// The group stays as it is; only the new id must survive us.
+// No rebalance is needed, but the new member ID must be stored so that the next coordinator knows it.
 void Membership::StoreReplacedMember(Group& group, const Joining& joining, const Member& old, Member& member,
                                      std::string old_leader) {
   StringMap<std::string> assignments;
@@ -378,14 +378,14 @@ void Membership::OnReplacedMemberStored(Group& group, RequestId request, int16_t
                                         std::string_view new_id, std::string_view old_leader) {
   Member* member = group.FindMember(new_id);
   if (member == nullptr || member->awaiting_join != request) return;
-  // A rebalance has begun meanwhile and will answer.
+  // A rebalance has started in the meantime and will send the response.
   if (group.Is(GroupState::kPreparingRebalance)) return;
   group.TakeAwaitingJoin(*member);
   const bool can_skip = version >= kFirstVersionWithSkipAssignment;
   const bool is_leader = group.IsLeader(new_id);
   kafka::JoinGroupResponse response = CurrentGeneration(group, *member, can_skip && is_leader);
   response.skip_assignment = can_skip && is_leader;
-  // Who can't skip the assignment must not know that it leads, or it would compute one.
+  // A client that cannot skip the assignment must not learn that it is the leader, or it would compute one.
   if (!can_skip) response.leader = Own(old_leader);
   core_.Answer(request, std::move(response));
 }

@@ -1,4 +1,4 @@
-// SyncGroup: the leader's assignment is stored, then everybody gets their part.
+// Implements SyncGroup: it stores the leader's assignment and then sends each member its part.
 #include <algorithm>
 #include <utility>
 
@@ -67,7 +67,7 @@ ErrorCode Membership::ValidateSync(const Group& group, const kafka::SyncGroupReq
 void Membership::SyncWhileCompleting(Group& group, Member& member, const Call& call,
                                      const kafka::SyncGroupRequest& request) {
   if (member.awaiting_sync) {
-    // Its client no longer waits for that one.
+    // The client has abandoned its earlier request.
     core_.Answer(*member.awaiting_sync, SyncError(ErrorCode::kRebalanceInProgress));
   }
   member.awaiting_sync = call.id;
@@ -103,7 +103,7 @@ void Membership::StoreAssignment(Group& group, const Call& call, const kafka::Sy
   core_.AppendRecords(std::move(records), [this, group_id = group.id(), generation = group.generation(),
                                            assignments = std::move(assignments)](ErrorCode error) {
     Group* stored = core_.FindClassicGroup(group_id);
-    // Another member may have joined meanwhile, which began another rebalance.
+    // Another member may have joined in the meantime and started a new rebalance.
     if (stored == nullptr || !stored->Is(GroupState::kCompletingRebalance) ||
         stored->generation() != generation) {
       return;
@@ -140,7 +140,7 @@ void Membership::PropagateAssignment(Group& group, const StringMap<std::string>&
     response.protocol_name = OwnOptional(group.protocol_name());
     response.assignment = Own(member.assignment);
     core_.Answer(*waiting, std::move(response));
-    // If its session ended while it waited, that was ignored and nothing watches it since.
+    // If the session timer fired while the member was waiting, it was ignored and has not been restarted.
     RenewSession(group, member);
   }
 }

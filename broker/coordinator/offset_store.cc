@@ -7,7 +7,7 @@
 namespace dohle::coordinator {
 namespace {
 
-// Looks up before it makes a string of the key: what is committed to mostly exists.
+// The lookup comes first to avoid allocating a string, because the key usually exists.
 template <typename V>
 V& FindOrCreate(StringMap<V>& map, std::string_view key) {
   const auto found = map.find(key);
@@ -130,7 +130,7 @@ void OffsetStore::DropIfVacant(const OffsetKey& key) {
 void OffsetStore::Commit(const OffsetKey& key, WritePosition committed, int64_t record_offset) {
   Versioned<CommittedOffset>* slot = FindSlot(key);
   if (slot == nullptr) {
-    // The erasure of what only an open transaction had.
+    // The erased offset existed only in an open transaction.
     ForgetOpen(key);
     return;
   }
@@ -180,7 +180,8 @@ void OffsetStore::EndTransaction(ProducerId producer, bool commit) {
       if (open->second.empty()) open_.erase(open);
     }
     if (!commit) continue;
-    // Compaction may have moved the marker behind a later plain commit: the later record wins.
+    // A plain commit may lie between the transactional commit and its marker. The later record wins, because
+    // that is the one that compaction keeps.
     const Versioned<CommittedOffset>* slot = FindSlot(key);
     if (slot != nullptr && slot->HasUncommitted(kLoaded)) continue;
     const CommittedOffset* existing = slot == nullptr ? nullptr : slot->Latest();

@@ -1,4 +1,6 @@
-// The committed offsets of a shard's groups, with those of open transactions beside them.
+// OffsetStore holds the committed offsets of a shard's groups, and separately the offsets of open
+// transactions. Each offset keeps its older versions until the write of the newest one is committed (see
+// versioned.h). This class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -23,9 +25,10 @@ inline constexpr int64_t kNotWrittenYet = INT64_MAX;
 struct CommittedOffset {
   int64_t offset = 0;
   int64_t commit_timestamp_ms = 0;
-  int64_t expire_timestamp_ms = kNoExpiry;  // brought by the commit itself (versions 2 to 4 of OffsetCommit)
-  int64_t record_offset = kNotWrittenYet;   // of the record that says so
-  Uuid topic_id;                            // zero: unknown
+  // The expiry time that the client requested. Only versions 2 to 4 of OffsetCommit can set it.
+  int64_t expire_timestamp_ms = kNoExpiry;
+  int64_t record_offset = kNotWrittenYet;  // The position of this commit's record in the log.
+  Uuid topic_id;                           // Zero if the topic ID is unknown.
   int32_t leader_epoch = -1;
   std::string metadata;
 
@@ -52,16 +55,18 @@ class OffsetStore {
     size_t bytes = 0;  // The estimated memory of the topics and of the newest version of each offset.
   };
 
+  // Stores `offset` as the newest version, which belongs to the write at `position`.
   void Put(std::string_view group, std::string_view topic, int32_t partition, CommittedOffset offset,
            WritePosition position);
-  // An erasure at kLoaded ends open transactions' commits of the partition too; at another position Commit
-  // does.
+  // Erases an offset in the write at `position`. The pending transactional offsets of the partition are
+  // discarded too: immediately if `position` is kLoaded, and otherwise when Commit() is called.
   void Erase(std::string_view group, std::string_view topic, int32_t partition, WritePosition position);
 
-  // Null if the group has nothing. Entries may be vacant for a reader: ask each Versioned.
+  // Returns the offsets of `group`, or null if it has none. An entry may have no visible value, so the caller
+  // must check each Versioned.
   const Topics* Find(std::string_view group) const;
   const CommittedOffset* Latest(std::string_view group, std::string_view topic, int32_t partition) const;
-  bool HasAny(std::string_view group) const;  // newest versions
+  bool HasAny(std::string_view group) const;  // Considers only the newest versions.
   const StringMap<StoredGroup>& groups() const { return groups_; }
 
   // Returns the estimated memory of a group's offsets.
@@ -73,23 +78,28 @@ class OffsetStore {
   size_t OffsetGrowthBytes(std::string_view group, std::string_view topic, int32_t partition,
                            size_t metadata_size) const;
 
-  // `record_offset`: where the version of `committed` was written.
+  // Marks the versions of `key` up to the write `committed` as committed. `record_offset` is the log offset
+  // of that write's record for `key`.
   void Commit(const OffsetKey& key, WritePosition committed, int64_t record_offset);
+  // Discards the versions of `key` that are newer than the write `committed`.
   void Revert(const OffsetKey& key, WritePosition committed);
 
-  // Transactions (KIP-98): their commits count from when the marker comes.
+  // Stores an offset of an open transaction (KIP-98). It takes effect when EndTransaction() commits the
+  // transaction.
   void PutTransactional(ProducerId producer, OffsetKey key, CommittedOffset offset);
   void EndTransaction(ProducerId producer, bool commit);
-  // Without a word of how they ended: their commits don't count, and nobody waits for them.
+  // Discards all open transactions, so that their offsets never take effect and stable reads do not wait for
+  // them.
   void ForgetTransactions();
   bool HasOpenTransactions(std::string_view group) const;
   bool HasOpenTransaction(std::string_view group, std::string_view topic, int32_t partition) const;
-  // The partitions of a group that open transactions have commits for.
+  // Returns the partitions for which `group` has offsets in open transactions.
   std::vector<OffsetKey> OpenPartitions(std::string_view group) const;
-  // Groups and topics of all commits of open transactions.
+  // Returns the key and the topic ID of every offset in an open transaction.
   std::vector<std::pair<OffsetKey, Uuid>> OpenCommits() const;
 
-  size_t size() const { return size_; }  // newest versions that are there
+  // Returns the number of offsets whose newest version is not an erasure.
+  size_t size() const { return size_; }
 
  private:
   Versioned<CommittedOffset>* FindSlot(const OffsetKey& key);

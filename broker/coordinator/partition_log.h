@@ -1,5 +1,5 @@
-// What the coordinator needs of the rest of the broker: its partitions of __consumer_offsets, and which
-// topics there are. Implemented above broker/replica and broker/metadata.
+// The interfaces through which the coordinator accesses __consumer_offsets and the cluster's topics. They are
+// implemented on top of broker/replica and broker/metadata.
 #pragma once
 
 #include <cstdint>
@@ -14,39 +14,42 @@
 
 namespace dohle::coordinator {
 
-// The partitions of __consumer_offsets that this broker leads. Called from any thread, never from inside a
-// lane.
+// Provides access to the partitions of __consumer_offsets that this broker leads. The methods are called from
+// any thread. Append() and Read() are never called from inside a lane.
 class PartitionLog {
  public:
   virtual ~PartitionLog() = default;
 
-  // Appends one v2 batch (base offset 0, to be set by the log) with acks=all and returns its base offset when
-  // it is committed, that is when the high watermark has passed it. There is at most one append a partition
-  // at a time.
+  // Appends one batch in format v2 with acks=all. The batch has the base offset 0, which the log replaces.
+  // Returns the assigned base offset once the high watermark has passed the batch. The coordinator has at
+  // most one append in progress for each partition.
   //
-  // A failure says that the batch is not in the log, or that this broker no longer leads the partition (then
-  // OnResigned follows):
-  //   kUnavailable         too few in-sync replicas, or it took too long before it was in the log
-  //   kFailedPrecondition  not the leader, or the disk failed: members look for another coordinator
-  //   kResourceExhausted, kInvalidArgument   the batch is too large
+  // An error must mean that the batch is not in the log, or that this broker no longer leads the partition.
+  // In the second case, GroupCoordinator::OnResigned() must follow. The errors are:
+  // - kUnavailable: There are too few in-sync replicas, or the append timed out before it reached the log.
+  // - kFailedPrecondition: This broker is not the leader, or the disk has failed. The clients then look for
+  //   another coordinator.
+  // - kResourceExhausted or kInvalidArgument: The batch is too large.
   virtual env::Task<StatusOr<Offset>> Append(PartitionIndex partition, std::string batch) = 0;
 
-  // The largest batch that the partition takes, as of now: the smaller of max.message.bytes and segment.bytes
-  // of __consumer_offsets, which can be altered. Any thread, inside of lanes too.
+  // Returns the size of the largest batch that the partition currently accepts. This is the smaller of the
+  // topic's max.message.bytes and segment.bytes, which can change at run time. Returns 0 if the partition no
+  // longer exists. It may be called from inside a lane.
   virtual size_t MaxBatchBytes(PartitionIndex partition) const = 0;
 
   struct Chunk {
-    std::string batches;  // whole batches, one behind the other
-    Offset next_offset;   // where to go on
-    bool at_end = false;  // next_offset is the log end offset
+    std::string batches;  // Complete batches, concatenated.
+    Offset next_offset;   // The offset at which the next read continues.
+    bool at_end = false;  // True if `next_offset` is the log end offset.
   };
-  // Batches from the one that holds `from` on, about `max_bytes` of them but at least one; from the log's
-  // start if it begins later. Up to the log end offset, not the high watermark: what a leader has it will
-  // commit.
+  // Reads about `max_bytes`, but at least one batch, starting with the batch that contains `from`. If `from`
+  // is before the start of the log, the read starts there. It reads up to the log end offset instead of the
+  // high watermark, because a leader eventually commits everything in its log.
   virtual env::Task<StatusOr<Chunk>> Read(PartitionIndex partition, Offset from, size_t max_bytes) = 0;
 };
 
-// The cluster's topics, as of now. Any thread.
+// Looks up topics in the current cluster metadata. The methods must be thread-safe, and return nullopt for an
+// unknown topic.
 class TopicLookup {
  public:
   virtual ~TopicLookup() = default;

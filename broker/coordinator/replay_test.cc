@@ -1,5 +1,5 @@
-// Replay: of what Apache Kafka 4.3.1 wrote, byte for byte the other way round, and of what a random life of
-// groups leaves behind.
+// Tests the replay of a log that Apache Kafka 4.3.1 wrote, checks that Dohle encodes the same records byte
+// for byte, and replays the logs of random request sequences.
 #include <gtest/gtest.h>
 
 #include <fstream>
@@ -22,7 +22,8 @@
 namespace dohle::coordinator {
 namespace {
 
-// __consumer_offsets-3 of a broker that served a classic group and a KIP-848 group, stopped and started once.
+// Returns __consumer_offsets-3 of an Apache broker that served a classic group and a KIP-848 group, and was
+// restarted once.
 std::string ApacheLog() {
   std::ifstream in(std::string(DOHLE_TESTDATA) + "/apache-4.3.1.log", std::ios::binary);
   std::ostringstream bytes;
@@ -38,7 +39,7 @@ std::unique_ptr<GroupShard> LoadShard(const GroupConfig& config, env::Random& ra
   return shard;
 }
 
-TEST(ApacheLog, LeadsToItsGroups) {
+TEST(ApacheLog, RestoresGroups) {
   GroupConfig config;
   CountingRandom random;
   const auto shard = LoadShard(config, random, ApacheLog());
@@ -59,7 +60,8 @@ TEST(ApacheLog, LeadsToItsGroups) {
             "topic=vaWbT3zGTfOisj64KH-1cg at=11\n");
 }
 
-// Our record for the same state, in place of Apache's `record`; nothing for types that we don't write.
+// Returns the record that Dohle writes for the same state as Apache Kafka's `record`. Returns nullopt for
+// record types that Dohle does not write.
 std::optional<Record> Rewrite(const kafka::Record& record, GroupShard& shard) {
   std::optional<Record> ours;
   const int16_t type = kafka::CoordinatorRecordType(*record.key);
@@ -85,7 +87,7 @@ std::optional<Record> Rewrite(const kafka::Record& record, GroupShard& shard) {
   return ours;
 }
 
-TEST(ApacheLog, IsWrittenByUsByteForByte) {
+TEST(ApacheLog, IsReproducedByteForByte) {
   GroupConfig config;
   CountingRandom random;
   const std::string log = ApacheLog();
@@ -111,7 +113,7 @@ TEST(ApacheLog, IsWrittenByUsByteForByte) {
   EXPECT_GE(compared, 8);
 }
 
-TEST(ApacheLog, ItsConsumerGroupBecomesClassicWithTheFirstMember) {
+TEST(ApacheLog, ConsumerGroupBecomesClassicWhenMemberJoins) {
   GroupConfig config;
   CountingRandom random;
   const auto shard = LoadShard(config, random, ApacheLog());
@@ -125,7 +127,8 @@ TEST(ApacheLog, ItsConsumerGroupBecomesClassicWithTheFirstMember) {
   const Effects effects = shard->Join({1, 9, "c", "/127.0.0.1"}, request, now);
   ASSERT_EQ(effects.writes.size(), 1u);
   const std::vector<Record>& records = effects.writes[0].records;
-  // What Apache left of the group: its epoch and that of its assignment.
+  // The write has tombstones for Apache Kafka's two remaining records: the group epoch and the assignment
+  // epoch.
   ASSERT_EQ(records.size(), 3u);
   EXPECT_EQ(kafka::CoordinatorRecordType(records[0].key),
             kafka::ConsumerGroupMetadataKey::kCoordinatorRecordType);
@@ -169,7 +172,7 @@ int64_t CommittedIn(const GroupShard& shard) {
   return committed;
 }
 
-TEST(Transactions, CountFromTheirMarkerOn) {
+TEST(Transactions, OffsetsTakeEffectAtCommitMarker) {
   GroupConfig config;
   CountingRandom random;
   const ProducerId p(7);
@@ -177,7 +180,7 @@ TEST(Transactions, CountFromTheirMarkerOn) {
   EXPECT_EQ(CommittedIn(*LoadShard(config, random, open)), 1);
   EXPECT_EQ(CommittedIn(*LoadShard(config, random, open + Marker(Offset(2), p, true))), 2);
   EXPECT_EQ(CommittedIn(*LoadShard(config, random, open + Marker(Offset(2), p, false))), 1);
-  // A later plain commit wins over an earlier transactional one whose marker comes behind it.
+  // A later plain commit wins, even if the marker of the earlier transaction follows it.
   EXPECT_EQ(
       CommittedIn(*LoadShard(config, random,
                              open + OffsetBatch(Offset(2), kNoProducerId, 3) + Marker(Offset(3), p, true))),
@@ -190,12 +193,12 @@ TEST(Transactions, CountFromTheirMarkerOn) {
   auto& topic = fetch.topics->emplace_back();
   topic.name = "t";
   topic.partition_indexes.push_back(0);
-  // What was open when the log was loaded can't be ended any more: nobody waits for it.
+  // A transaction that was open when the log was loaded can never end, so stable reads ignore it.
   Effects effects = shard->Fetch({0, 7, {}, {}}, fetch, true, now);
   ASSERT_EQ(effects.replies.size(), 1u);
   EXPECT_EQ(std::get<FetchedGroup>(effects.replies[0].response).topics[0].partitions[0].error_code, 0);
   EXPECT_EQ(std::get<FetchedGroup>(effects.replies[0].response).topics[0].partitions[0].committed_offset, 1);
-  // For one of later stable readers are told to wait, until the marker comes.
+  // For a transaction that starts later, stable reads fail until the marker arrives.
   ASSERT_TRUE(ReplayBatches(OffsetBatch(Offset(2), p, 2), shard.get()).ok());
   effects = shard->Fetch({1, 7, {}, {}}, fetch, true, now);
   ASSERT_EQ(effects.replies.size(), 1u);
@@ -206,7 +209,7 @@ TEST(Transactions, CountFromTheirMarkerOn) {
   EXPECT_EQ(std::get<FetchedGroup>(effects.replies[0].response).topics[0].partitions[0].committed_offset, 2);
 }
 
-TEST(Replay, RefusesWhatCantBeRead) {
+TEST(Replay, RejectsUnreadableInput) {
   GroupConfig config;
   CountingRandom random;
   std::string log = ApacheLog();
@@ -269,8 +272,8 @@ TEST(GroupRecords, FailInsteadOfTruncatingAValue) {
   EXPECT_TRUE(OffsetRecord("g", "t", 0, offset).encoding_failed);
 }
 
-// A life of random requests, writes that fail and shards that move: nobody waits forever, and the log leads
-// to the state that is.
+// Runs random requests, write failures and reloads. No request may wait forever, and a replay of the log must
+// reproduce the current state.
 class RandomLife : public testing::Test {
  protected:
   std::string OneOf(std::initializer_list<const char*> of) { return std::data(of)[chance_() % of.size()]; }
@@ -287,8 +290,8 @@ class RandomLife : public testing::Test {
   std::mt19937_64 chance_{seed_};
   std::vector<std::string> ids_;
   int generation_ = 1;
-  // Writes fail or take too long. Then, as with Kafka, a group's members may be others than its last record
-  // says, until its next rebalance: only offsets are compared.
+  // If true, writes can fail or time out. As in Apache Kafka, the members of a group may then differ from its
+  // last record until the next rebalance, so only the offsets are compared.
   bool rough_ = false;
 };
 
@@ -343,7 +346,7 @@ void RandomLife::Learn(const std::string& output) {
   if (ids_.size() > 6) ids_.erase(ids_.begin(), ids_.end() - 6);
 }
 
-TEST_F(RandomLife, LeavesALogThatLeadsToIt) {
+TEST_F(RandomLife, ReplayReproducesState) {
   SCOPED_TRACE(testing::Message() << "DOHLE_SEED=" << seed_);
   GroupConfig config;
   config.group_initial_rebalance_delay_ms = 1000;
@@ -364,7 +367,7 @@ TEST_F(RandomLife, LeavesALogThatLeadsToIt) {
       if (!harness.settled()) continue;
       ASSERT_EQ(harness.CompareWithReplay(rough_), "") << history;
     }
-    // Everybody gives up; then nobody may be left waiting.
+    // After all timeouts have expired, no request may still be waiting.
     harness.Run("commit-writes");
     harness.Run("advance ms=1900000");
     ASSERT_EQ(harness.waiting(), 0u) << history;

@@ -5,8 +5,8 @@ namespace {
 
 using kafka::ErrorCode;
 
-// Consumers before 3.9 don't know COORDINATOR_NOT_AVAILABLE as an answer to OffsetFetch; NOT_COORDINATOR
-// makes them look for the coordinator again.
+// Consumers before 3.9 do not handle COORDINATOR_NOT_AVAILABLE in an OffsetFetch response. NOT_COORDINATOR
+// makes them look up the coordinator again.
 ErrorCode ToFetchError(ErrorCode append_error) {
   const ErrorCode error = ToGroupError(append_error);
   return error == ErrorCode::kCoordinatorNotAvailable ? ErrorCode::kNotCoordinator : error;

@@ -1,4 +1,4 @@
-// Answers, and what errors look like in each of them.
+// The responses that a shard can produce, and helpers that build their error forms. The functions are pure.
 #pragma once
 
 #include <variant>
@@ -22,7 +22,7 @@ using Response = std::variant<kafka::JoinGroupResponse, kafka::SyncGroupResponse
                               kafka::LeaveGroupResponse, kafka::OffsetCommitResponse, FetchedGroup,
                               kafka::OffsetDeleteResponse, kafka::DeleteGroupsResponse>;
 
-// Responses own their texts.
+// A response for the request with the given ID. The response owns its strings.
 struct Reply {
   RequestId request = 0;
   Response response;
@@ -35,15 +35,16 @@ inline std::optional<kafka::Text> OwnOptional(const std::optional<std::string>& 
   return kafka::Text::Copy(*text);
 }
 
-// What members are told when a write failed with `append_error` (Kafka's
-// appendGroupMetadataErrorToResponseError and handleOperationException, which agree).
+// Returns the error that members receive when a write failed with `append_error`. The mapping is that of
+// Kafka's appendGroupMetadataErrorToResponseError and handleOperationException.
 kafka::ErrorCode ToGroupError(kafka::ErrorCode append_error);
 
 kafka::JoinGroupResponse JoinError(std::string_view member_id, kafka::ErrorCode error);
 kafka::SyncGroupResponse SyncError(kafka::ErrorCode error);
 
-// Turns an answer that was ready into the one that says that the operation failed instead. `error` as from
-// ToGroupError, but for OffsetFetch, which has its own way: pass what the write failed with.
+// Turns a prepared `response` into an error response after its write failed with `append_error`. The error is
+// mapped with ToGroupError(), except that OffsetFetch gets NOT_COORDINATOR instead of
+// COORDINATOR_NOT_AVAILABLE.
 void MakeError(Response& response, kafka::ErrorCode append_error);
 
 }  // namespace dohle::coordinator

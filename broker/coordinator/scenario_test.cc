@@ -1,7 +1,7 @@
-// Runs the transcripts in testdata/*.txt: commands, then `----`, then what they lead to, then a blank line.
-// After each file the records that it wrote are replayed and must lead to the same state.
+// Runs the transcripts in testdata/*.txt. Each step consists of commands, a `----` line, the expected output
+// and a blank line. After each file, a replay of the written records must reproduce the state.
 //
-// DOHLE_REWRITE_TESTDATA=1 writes what happened into the files instead: look at the difference.
+// With DOHLE_REWRITE_TESTDATA=1, the test writes the actual output to the files instead. Review the diff.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -38,7 +38,7 @@ std::string ReadFile(const std::filesystem::path& path) {
   return text.str();
 }
 
-// The file as it would be if what happens were right.
+// Runs the commands in `file`, and returns the transcript with the actual output.
 std::string Play(const std::string& file) {
   std::istringstream in(file);
   std::string result;
@@ -79,7 +79,7 @@ std::string Play(const std::string& file) {
 
 class Scenario : public testing::TestWithParam<std::filesystem::path> {};
 
-TEST_P(Scenario, GoesAsWritten) {
+TEST_P(Scenario, MatchesTranscript) {
   const std::string expected = ReadFile(GetParam());
   const std::string played = Play(expected);
   if (std::getenv("DOHLE_REWRITE_TESTDATA") != nullptr) {

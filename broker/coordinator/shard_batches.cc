@@ -1,4 +1,4 @@
-// Records of a shard to and from batches.
+// Encodes the records of a shard into batches, and replays batches into a shard.
 #include "broker/coordinator/shard_driver.h"
 #include "lib/base/check.h"
 #include "lib/kafka/control_record.h"
@@ -9,7 +9,7 @@
 namespace dohle::coordinator {
 namespace {
 
-// Of one decompressed batch; the topic's max.message.bytes bounds only the compressed size.
+// The topic's max.message.bytes limits only the compressed size, so decompression needs its own limit.
 constexpr size_t kMaxDecompressedBatch = 256 * 1024 * 1024;
 
 Status ReplayControl(const kafka::RecordBatchView& batch, std::string_view key, GroupShard* shard) {
@@ -77,7 +77,7 @@ std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms
   }
   StatusOr<std::string> batch = builder.Build();
   if (batch.ok()) return *std::move(batch);
-  DOHLE_CHECK(codec != kafka::Codec::kNone);  // only codecs fail
+  DOHLE_CHECK(codec != kafka::Codec::kNone);  // Only compression can fail.
   return EncodeBatch(records, timestamp_ms);
 }
 

@@ -102,7 +102,7 @@ void ShardCore::AnswerWhenWritten(RequestId request, Response response) {
     last.replies.push_back({request, std::move(response)});
     return;
   }
-  // Waits for the same write, from now on.
+  // The last write has timed out already. This request waits for the same write with a new deadline.
   const WritePosition position = last.position;
   PendingWrite& barrier = pending_.emplace_back();
   barrier.position = position;

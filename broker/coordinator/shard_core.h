@@ -1,8 +1,8 @@
-// What the parts of a shard (membership, offsets) share: its groups and offsets, its timers, and the ledger
-// of what is written but not yet committed.
+// ShardCore holds the state that the parts of a shard share: the groups, the offsets, the timers, and the
+// list of writes that are not committed yet.
 //
-// Everything here is decided and nothing done: writes and replies pile up in Effects, which the driver takes
-// after each operation. State changes at once; if the write fails it is taken back.
+// It performs no I/O. Writes and responses are collected in Effects, which the driver takes after each
+// operation. The state changes immediately and is reverted if the write fails. This class is not thread-safe.
 #pragma once
 
 #include <deque>
@@ -32,20 +32,20 @@ struct Instant {
   env::MonotonicTime monotonic;
 };
 
-// Records that go into one batch, all or none.
+// Records that must be appended atomically, in one batch.
 struct Write {
   WritePosition position = 0;
   std::vector<Record> records;
 };
 
 struct Effects {
-  std::vector<Write> writes;   // in this order, behind those of earlier operations
-  std::vector<Reply> replies;  // to be sent now
+  std::vector<Write> writes;   // To be appended in order, after the writes of earlier operations.
+  std::vector<Reply> replies;  // To be sent immediately.
 };
 
 class ShardCore {
  public:
-  // Told how its write went: kNone, or what the append failed with.
+  // A callback that receives the result of a write: kNone, or the error of the append.
   using Continuation = absl::AnyInvocable<void(kafka::ErrorCode)>;
 
   ShardCore(const GroupConfig& with_config, env::Random& with_random, std::shared_ptr<GroupBudget> budget)
@@ -53,15 +53,17 @@ class ShardCore {
 
   const GroupConfig& config;
   env::Random& random;
-  Instant now;  // of the operation that runs
+  Instant now;  // The time of the current operation.
   TimerQueue timers;
   OffsetStore offsets;
   GroupAdmission admission;
 
-  // Groups. A group lives at a stable address until it is removed and that is committed.
+  // These methods return the newest version of a group, or null. A group's address is stable until its
+  // removal is committed.
   Group* FindGroup(std::string_view id);
   Group* FindClassicGroup(std::string_view id);
-  // As committed: without groups whose first record is still on its way, with those whose tombstone is.
+  // Returns the group as of the last committed write, or null. It does not find a group whose creation is
+  // uncommitted, and it still finds a group whose removal is uncommitted.
   const Group* FindCommittedGroup(std::string_view id) const;
   // Creates a group regardless of the memory limits. Use it only while loading.
   Group& CreateGroup(std::string_view id);
@@ -69,40 +71,44 @@ class ShardCore {
   Admission TryCreateGroup(std::string_view id, const GroupGrowth& growth);
   // Calls GroupAdmission::Settle() if the group exists.
   void SettleGroup(std::string_view id);
-  // Takes the place of what there is.
+  // Inserts `group`, and replaces any group with the same ID.
   Group& PutGroup(std::unique_ptr<Group> group);
   void RemoveGroup(std::string_view id);
   const StringMap<Versioned<std::unique_ptr<Group>>>& groups() const { return groups_; }
-  // Of all groups there, sorted: what is done to one after the other must not depend on a hash.
+  // Returns the IDs of all groups. They are sorted, so that the order of processing does not depend on a
+  // hash.
   std::vector<std::string> GroupIds() const;
 
-  // Offsets whose change belongs to the next Write.
+  // These methods change an offset as part of the next AppendRecords() call. `record_index` is the index of
+  // the offset's record in that write.
   void PutOffset(std::string_view group, std::string_view topic, int32_t partition, CommittedOffset offset,
                  size_t record_index);
   void EraseOffset(std::string_view group, std::string_view topic, int32_t partition);
 
-  // Sent now.
+  // Sends `response` at the end of the current operation.
   void Answer(RequestId request, Response response);
-  // Sent when all that was written so far is committed; an error if it fails.
+  // Sends `response` when all writes so far are committed. If one of them fails, it sends an error instead.
   void AnswerWhenWritten(RequestId request, Response response);
-  // What was changed since the last Write belongs to this one.
+  // Starts a write of `records`, which must not be empty. All changes since the previous call belong to this
+  // write, and are reverted if it fails.
   void AppendRecords(std::vector<Record> records, Continuation continuation = nullptr);
 
-  // While loading every change counts as committed.
+  // While the shard is loading, every change counts as committed.
   void set_loading(bool loading) { loading_ = loading; }
   bool has_pending_writes() const { return !pending_.empty(); }
   WritePosition committed() const { return committed_; }
 
   void OnWritten(WritePosition position, int64_t base_offset);
   void OnWriteFailed(kafka::ErrorCode error);
-  // The writes from `first` on, which the operation that has just run made, won't be tried. What was decided
-  // before stands.
+  // Reverts and fails the writes from `first` onwards, which must come from the last operation. Earlier
+  // writes are not affected.
   void OnWritesRefused(WritePosition first, kafka::ErrorCode error);
-  // Fails, towards those who wait, the writes that took too long; they may still be committed.
+  // Fails the requests that wait for writes older than offsets.commit.timeout.ms. The writes are not
+  // reverted, because they may still be committed.
   void ExpireWrites();
   env::MonotonicTime NextDeadline() const;
 
-  // Answers whoever waits in a group that is no more.
+  // Fails the waiting JoinGroup and SyncGroup requests of a group that is being discarded.
   void DropGroup(Group& group, kafka::ErrorCode error);
 
   // Returns the size of the records that the running operation has appended so far.
@@ -116,7 +122,7 @@ class ShardCore {
  private:
   struct TouchedOffset {
     OffsetKey key;
-    size_t record_index;  // of the record that says so
+    size_t record_index;  // The index of the offset's record within its write.
   };
   struct Touched {
     std::vector<std::string> groups;
@@ -135,7 +141,7 @@ class ShardCore {
   WritePosition next_position() const { return loading_ ? kLoaded : last_position_ + 1; }
   void Conclude(PendingWrite& write, kafka::ErrorCode error);
   void SettleGroupsOf(const std::vector<TouchedOffset>& touched);
-  // To what was written up to `last`.
+  // Reverts the `touched` groups and offsets to their state after the write `last`.
   void Revert(const Touched& touched, WritePosition last, kafka::ErrorCode error);
   env::MonotonicTime WriteDeadline() const {
     return now.monotonic + absl::Milliseconds(config.offsets_commit_timeout_ms);
@@ -143,9 +149,9 @@ class ShardCore {
 
   bool loading_ = false;
   StringMap<Versioned<std::unique_ptr<Group>>> groups_;
-  std::deque<PendingWrite> pending_;  // deadlines ascend
-  size_t expired_count_ = 0;          // of the first in pending_
-  Touched touched_;                   // since the last write
+  std::deque<PendingWrite> pending_;  // Ordered by position, and therefore by deadline.
+  size_t expired_count_ = 0;          // The number of expired writes at the front of `pending_`.
+  Touched touched_;                   // The changes since the last AppendRecords() call.
   WritePosition last_position_ = 0;
   WritePosition committed_ = 0;
   Effects effects_;

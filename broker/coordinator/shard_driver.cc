@@ -146,7 +146,7 @@ env::Task<StatusOr<std::unique_ptr<GroupShard>>> ShardDriver::ReadLog(uint64_t i
     const auto size = static_cast<size_t>(config_.offsets_load_buffer_size);
     StatusOr<PartitionLog::Chunk> chunk = co_await parts_.log.Read(partition_, next, size);
     if (!chunk.ok()) {
-      // Not a matter of what lies in the log.
+      // Other errors do not indicate damaged data, so they are reported as temporary.
       if (chunk.status().code() == StatusCode::kDataLoss) co_return chunk.status();
       co_return MakeStatus(StatusCode::kUnavailable, "{}", Message(chunk.status()));
     }
@@ -302,7 +302,7 @@ ErrorCode ShardDriver::CheckWrite(const QueuedWrite& queued) {
 
 bool ShardDriver::FitsIntoABatch(const QueuedWrite& queued) const {
   const size_t most_bytes = parts_.log.MaxBatchBytes(partition_);
-  // 0: the partition has just gone, as the append will tell.
+  // A limit of 0 means that the partition was just removed. The append will report that.
   if (most_bytes == 0 || kafka::kBatchHeaderSize + queued.size <= most_bytes) return true;
   if (queued.size > std::max(2 * most_bytes, kMaxCompressibleWriteBytes)) return false;
   return Encode(queued.write.records).size() <= most_bytes;
@@ -364,8 +364,7 @@ env::Task<void> ShardDriver::Tick(std::shared_ptr<ShardDriver> self, env::Monoto
   Afterwards afterwards;
   {
     env::LaneGuard in_lane = co_await self->lane_.Enter();
-    // Another timer has taken its place since: were it to arm the next one too, there would be ever more of
-    // them.
+    // This timer has been replaced. If it scheduled a successor too, the number of timers would keep growing.
     if (self->armed_ != deadline) co_return;
     self->armed_ = env::MonotonicTime::Max();
     if (self->stopped_ || self->state_ != State::kActive) co_return;
@@ -388,7 +387,7 @@ env::Task<void> ShardDriver::Flush(std::shared_ptr<ShardDriver> self, Batch batc
       } else {
         log::LimitedWarning(kModule, "can't append to partition {} of __consumer_offsets: {}",
                             self->partition_.value(), Message(appended.status()));
-        // What was decided since stands on what has failed.
+        // The queued writes depend on the state of the failed write, so they fail too.
         self->ForgetQueued();
         afterwards = self->Absorb(self->shard_->OnWriteFailed(FromAppend(appended.status()), self->Now()));
       }

@@ -1,8 +1,8 @@
-// Drives one GroupShard: its lane, its log, its timers, its loading. A batch is appended while the next one
-// gathers.
+// ShardDriver runs one GroupShard. It owns the shard's lane, loads the shard from the log, appends its
+// records and fires its timers. While one batch is being appended, new writes queue up for the next batch.
 //
-// Any thread, on an executor, not from inside a lane. Held by shared_ptr: timers and appends may outlive what
-// started them.
+// The methods may be called on any executor, but not from inside a lane. The driver must be owned by a
+// shared_ptr, because timers and appends can outlive the call that started them.
 #pragma once
 
 #include <atomic>
@@ -40,43 +40,44 @@ struct UnreadableRecords {
 
 class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
  public:
-  // All outlive the driver, but `log`, which isn't touched after Stop.
+  // All referenced objects must outlive the driver, except for `log`, which is not used after Stop().
   struct Parts {
     const env::Clock& clock;
     env::Random& random;
     env::BlockingPool& blocking_pool;
     PartitionLog& log;
     const TopicLookup& topics;
-    env::Executor& executor;  // of its timers and its loading
+    env::Executor& executor;  // The executor that runs the timers and the loading.
     std::shared_ptr<GroupBudget> budget;
   };
   ShardDriver(PartitionIndex partition, const GroupConfig& config, Parts parts)
       : partition_(partition), config_(config), parts_(parts) {}
 
-  // Leadership of the partition; stale epochs are ignored.
+  // These methods report that this broker has gained or lost the leadership of the partition. They return
+  // immediately. Calls with a stale epoch are ignored.
   void Elect(LeaderEpoch epoch);
   void Resign(LeaderEpoch epoch);
-  // The partition is gone: whatever epoch its successor has counts.
+  // Unloads the shard because the partition was deleted. The next Elect() is accepted with any epoch.
   void Delete();
-  // Nothing happens any more. Once, at the end.
+  // Stops all timers, loads and appends permanently. Call it once, at shutdown.
   void Stop() { stopped_ = true; }
 
-  // What became of an operation: a response, or the error that kept it from being tried or finished.
+  // The result of an operation: either a response, or the error that prevented it from running or finishing.
   struct Answer {
     kafka::ErrorCode error = kafka::ErrorCode::kNone;
     std::optional<Response> response;
   };
   using Operation = absl::AnyInvocable<Effects(GroupShard&, RequestId, Instant)>;
-  // Runs `operation` in the lane and waits, outside of it, for its answer.
+  // Runs `operation` in the lane, and waits outside the lane for its response.
   env::Task<Answer> Ask(Operation operation) { return Ask(std::move(operation), SIZE_MAX); }
-  // Likewise one that most likely has something to write: COORDINATOR_NOT_AVAILABLE as long as
-  // kMostQueuedBytes wait to be appended, which they do for as long as the partition has too few replicas in
-  // sync.
+  // Does the same for an operation that is likely to write. It fails with COORDINATOR_NOT_AVAILABLE while
+  // kMostQueuedBytes or more are queued, which happens when the partition has too few in-sync replicas.
   env::Task<Answer> AskToWrite(Operation operation) { return Ask(std::move(operation), kMostQueuedBytes); }
   static constexpr size_t kMostQueuedBytes = size_t{4} << 20;
-  // Runs `operation`, which nobody waits for an answer of. True if the shard was there.
+  // Runs `operation` without waiting for a response. Returns false if the shard is not loaded.
   env::Task<bool> Tell(Operation operation);
-  // Looks into the shard: kNone, or why one can't.
+  // Calls `look` in the lane with read-only access to the shard, and returns kNone. If the shard is not
+  // loaded, returns COORDINATOR_LOAD_IN_PROGRESS or NOT_COORDINATOR instead.
   env::Task<kafka::ErrorCode> Look(absl::AnyInvocable<void(const GroupShard&)> look);
 
   PartitionIndex partition() const { return partition_; }
@@ -88,14 +89,14 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
   using Waiter = std::shared_ptr<env::OneShot<Answer>>;
   struct QueuedWrite {
     Write write;
-    size_t size;  // at most, in a batch
+    size_t size;  // An upper bound on the size of the records in a batch.
   };
   struct Batch {
     std::string bytes;
     WritePosition last = 0;
     uint64_t incarnation = 0;
   };
-  // What is to be done once the lane has been left.
+  // The work that Perform() does after the lane has been left.
   struct Afterwards {
     std::vector<std::pair<Waiter, Answer>> answers;
     std::optional<Batch> batch;
@@ -103,7 +104,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
   };
 
   static env::Task<void> RunElection(std::shared_ptr<ShardDriver> self, LeaderEpoch epoch);
-  // Nothing: the partition is deleted.
+  // `epoch` is empty if the partition was deleted.
   static env::Task<void> RunResignation(std::shared_ptr<ShardDriver> self, std::optional<LeaderEpoch> epoch);
   static env::Task<void> Tick(std::shared_ptr<ShardDriver> self, env::MonotonicTime deadline);
   static env::Task<void> Flush(std::shared_ptr<ShardDriver> self, Batch batch);
@@ -116,7 +117,8 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
 
   env::Task<Answer> Ask(Operation operation, size_t most_queued_bytes);
 
-  // In the lane:
+  // The following methods must be called inside the lane.
+  //
   // Drops the shard and its queued writes, cancels a load, and fails all waiting requests.
   Afterwards Unload();
   Afterwards Absorb(Effects effects);
@@ -130,35 +132,38 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver> {
   kafka::ErrorCode Unavailable() const;
   Instant Now() const { return {parts_.clock.WallTimeMs(), parts_.clock.Now()}; }
 
-  // Outside of it:
+  // This method must be called outside the lane.
   void Perform(Afterwards afterwards);
 
   const PartitionIndex partition_;
   const GroupConfig config_;
   const Parts parts_;
   std::atomic<bool> stopped_ = false;
-  std::atomic<uint64_t> incarnation_ = 0;  // changes with every load and unload; written in the lane
+  // Incremented on every load and unload, so that stale tasks can be detected. It is written only in the
+  // lane.
+  std::atomic<uint64_t> incarnation_ = 0;
   std::atomic<uint64_t> unreadable_records_ = 0;
 
-  env::Lane lane_;  // owns what follows
+  env::Lane lane_;  // The lane guards the following members.
   State state_ = State::kInactive;
   LeaderEpoch epoch_ = kNoLeaderEpoch;
   std::unique_ptr<GroupShard> shard_;
-  std::deque<QueuedWrite> writes_;  // to be appended
-  size_t queued_bytes_ = 0;         // of them
+  std::deque<QueuedWrite> writes_;  // The writes that wait for the next batch.
+  size_t queued_bytes_ = 0;         // The total size of `writes_`.
   bool appending_ = false;
   RequestId last_request_ = 0;
   absl::flat_hash_map<RequestId, Waiter> waiters_;
-  env::MonotonicTime armed_ = env::MonotonicTime::Max();  // deadline of the timer that counts
-  env::MonotonicTime next_write_warning_;                 // Refused writes are not logged before this time.
+  // The deadline of the current timer. Timers with other deadlines are stale.
+  env::MonotonicTime armed_ = env::MonotonicTime::Max();
+  env::MonotonicTime next_write_warning_;  // Refused writes are not logged before this time.
 };
 
 // Replays whole batches from the log into a shard that is loading. Returns an error if the bytes are damaged,
 // and the shard must then be discarded. An unreadable record in a batch with a correct checksum is the same
 // on every replica, so it is skipped and added to `unreadable`, unless that pointer is null.
 Status ReplayBatches(std::string_view batches, GroupShard* shard, UnreadableRecords* unreadable = nullptr);
-// One batch of `records`, as Kafka's coordinator writes them: CreateTime, base sequence 0 without a producer
-// id. Not compressed if the codec fails.
+// Encodes `records` as one batch like Kafka's coordinator does: with the timestamp type CreateTime, the base
+// sequence 0 and no producer ID. If the codec fails, the batch is not compressed.
 std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms,
                         kafka::Codec codec = kafka::Codec::kNone);
 

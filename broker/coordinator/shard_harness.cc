@@ -26,7 +26,7 @@ std::string OffsetLines(const std::string& dump) {
   return result;
 }
 
-// "orders-3" to its topic's name and id, and the partition.
+// The topic name, the topic ID and the partition that a text such as "orders-3" stands for.
 struct Place {
   std::string topic;
   Uuid id;
@@ -75,7 +75,8 @@ std::string ShardHarness::CompareWithReplay(bool offsets_only) {
       between = !view.group.Is(GroupState::kStable) && !view.group.Is(GroupState::kEmpty);
     });
     if (!between) continue;
-    // Its last generation is what is durable: take it out of the replayed state.
+    // The log still has the previous generation of a rebalancing group, so that is excluded from the
+    // comparison.
     static const std::regex kGeneration("\n  (Stable|Empty) generation=[^\n]*(\n  member [^\n]*)*");
     const size_t at = replayed.find("group " + id + " classic\n");
     if (at == std::string::npos) continue;

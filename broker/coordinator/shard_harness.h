@@ -1,5 +1,6 @@
-// For tests: one GroupShard with a clock, chance and a log of their own. Requests are given as text and
-// answers come back as text; writes are committed at once, or held until a test decides their fate.
+// ShardHarness runs one GroupShard for tests, with a fake clock, deterministic random numbers and an
+// in-memory log. Requests and responses are text. Writes are committed immediately, unless the test holds
+// them in order to commit or fail them later.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +16,7 @@
 
 namespace dohle::coordinator {
 
-// Counts, so that ids are known beforehand.
+// Returns consecutive numbers, so that member IDs are predictable.
 class CountingRandom : public env::Random {
  public:
   uint64_t Next() override { return ++count_; }
@@ -28,19 +29,24 @@ class ShardHarness {
  public:
   explicit ShardHarness(const GroupConfig& with_config);
 
-  // Runs one command and returns what it led to, a line an event:
-  //   join|sync|heartbeat|leave|commit|fetch|delete-offsets|delete-groups|describe|list|expire|delete-topic
-  //   key=value… advance ms=N      time passes hold              writes wait from now on commit-writes what
-  //   waits is committed, and what is written from now on at once fail-writes error=NAME   the same with
-  //   failure reload            a new shard is loaded from the log and takes over state             what is
-  //   durable
+  // Runs one command and returns the resulting records and responses, one per line. The commands join, sync,
+  // heartbeat, leave, commit, fetch, delete-offsets, delete-groups, describe, list, expire and delete-topic
+  // take arguments of the form key=value. The other commands are:
+  //
+  //   advance ms=N         Advances the clock.
+  //   hold                 Holds all further writes.
+  //   commit-writes        Commits the held writes and stops holding.
+  //   fail-writes code=N   Fails the held writes with this error code and stops holding.
+  //   reload               Replaces the shard with one that is loaded from the log.
+  //   state                Prints the durable state.
   std::string Run(std::string_view command);
 
-  // Loads the log into a second shard: "" if it comes to the same state, else both.
+  // Loads the log into a second shard. Returns an empty string if its state matches that of the running
+  // shard, and otherwise a dump of both.
   std::string CompareWithReplay(bool offsets_only = false);
 
   GroupShard& shard() { return *shard_; }
-  // The records that are committed, with their offsets.
+  // A committed record with its offset.
   struct Logged {
     int64_t offset;
     Record record;

@@ -32,7 +32,8 @@ int64_t Number(std::string_view text) {
 
 namespace {
 
-// The ids that CountingRandom leads to: "#7" instead of the UUID made of 13 and 14, little endian.
+// Returns the UUID suffix that "#number" stands for. With CountingRandom, the seventh UUID consists of the
+// numbers 13 and 14 in little-endian order.
 std::string LongId(uint64_t number) {
   std::array<uint8_t, 16> bytes{};
   for (size_t i = 0; i < 8; ++i) {
@@ -85,7 +86,6 @@ std::string ErrorText(int16_t code) { return std::string(kafka::Name(static_cast
 
 std::string_view Show(const std::optional<kafka::Text>& text) { return text ? text->view() : "null"; }
 
-// A subscription of the consumer's protocol to `topics`, "a+b".
 std::string Subscription(std::string_view topics) {
   kafka::Writer writer;
   writer.Int16(0);

@@ -1,4 +1,4 @@
-// For tests: requests, answers and records of a shard as text, and the other way round.
+// Converts the requests, responses and records of a shard to and from text, for tests.
 #pragma once
 
 #include <cstdint>
@@ -12,16 +12,18 @@
 
 namespace dohle::coordinator {
 
-// Without empty parts.
+// Splits `text` at `separator` and omits empty parts.
 std::vector<std::string> Split(std::string_view text, char separator);
-// `text` is a number.
+// Parses `text`, which must be a decimal number.
 int64_t Number(std::string_view text);
 
-// Member ids as transcripts write them: "a#7" for the seventh id that CountingRandom leads to, and back.
+// These functions expand and abbreviate member IDs. In transcripts, "a#7" stands for the seventh ID that is
+// generated with CountingRandom, for the client "a".
 std::string Lengthen(std::string_view text);
 std::string Shorten(std::string text);
 
-// A subscription of the consumer's protocol to the topics "a+b", and back if it is one.
+// Subscription() encodes a consumer subscription to topics that are written as "a+b". ShowMetadata() does the
+// reverse, and returns other metadata unchanged.
 std::string Subscription(std::string_view topics);
 std::string ShowMetadata(std::string_view metadata);
 

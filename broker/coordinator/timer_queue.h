@@ -1,5 +1,6 @@
-// The deadlines of a shard, in order. Pure: it knows no clock; its driver asks for the next deadline and
-// hands over what is due. Putting a deadline off, as every heartbeat does, costs one look-up.
+// TimerQueue orders the deadlines of a shard. It has no clock: the owner asks for the next deadline and
+// passes in the current time. Postponing a deadline, which every heartbeat does, costs one hash lookup. This
+// class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -14,20 +15,20 @@
 namespace dohle::coordinator {
 
 enum class TimerKind : uint8_t {
-  kHeartbeat,         // a member, or one that was told to come back with its id, has been silent
-  kInitialRebalance,  // a new group has waited for more members
-  kJoin,              // members had their time to rejoin
-  kSync,              // members had their time to ask for their assignment
-  kExpiry,            // look for expired offsets
+  kHeartbeat,         // The session of a member or a pending member has expired.
+  kInitialRebalance,  // The initial rebalance delay of an empty group has ended.
+  kJoin,              // The time for the members to rejoin has ended.
+  kSync,              // The time for the members to send SyncGroup has ended.
+  kExpiry,            // The periodic check for expired offsets is due.
 };
 
 struct Timer {
   TimerKind kind;
   std::string group;
-  std::string member;        // kHeartbeat
-  int32_t generation = 0;    // kSync
-  int32_t delay_ms = 0;      // kInitialRebalance: how long this wait was
-  int32_t remaining_ms = 0;  // kInitialRebalance: how much longer it may be extended
+  std::string member;        // Only for kHeartbeat.
+  int32_t generation = 0;    // Only for kSync.
+  int32_t delay_ms = 0;      // Only for kInitialRebalance: the length of this delay.
+  int32_t remaining_ms = 0;  // Only for kInitialRebalance: the time by which it may still be extended.
 };
 
 using TimerId = uint64_t;
@@ -36,17 +37,18 @@ inline constexpr TimerId kNoTimer = 0;
 class TimerQueue {
  public:
   TimerId Schedule(env::MonotonicTime deadline, Timer timer);
-  // No-ops for a timer that is due, cancelled or kNoTimer.
+  // These methods reschedule or cancel a timer. They do nothing if it has fired, is cancelled or is kNoTimer.
   void Move(TimerId id, env::MonotonicTime deadline);
   void Cancel(TimerId id);
 
-  // When to look again; it may turn out that nothing is due then. Max(): there is no timer.
+  // Returns the time at which PopDue() should be called next, or MonotonicTime::Max() if the queue is empty.
+  // The time may be too early, because it can belong to a timer that was postponed or cancelled.
   env::MonotonicTime Next() const;
   struct Due {
     TimerId id;
     Timer timer;
   };
-  // The next timer that is due, which is then forgotten.
+  // Removes and returns the next timer that is due at `now`, or nullopt if there is none.
   std::optional<Due> PopDue(env::MonotonicTime now);
 
   size_t size() const { return timers_.size(); }
@@ -55,7 +57,7 @@ class TimerQueue {
   struct Armed {
     Timer timer;
     env::MonotonicTime deadline;
-    env::MonotonicTime slot_at;  // its slot that counts; others of the same id are left-overs
+    env::MonotonicTime slot_at;  // The time of the timer's valid slot. Its other slots are stale.
   };
   struct Slot {
     env::MonotonicTime at;
@@ -68,7 +70,7 @@ class TimerQueue {
 
   TimerId last_id_ = kNoTimer;
   absl::flat_hash_map<TimerId, Armed> timers_;
-  // Holds each timer at its deadline or an earlier one; a timer that was put off since goes back when popped.
+  // Each timer has a slot at or before its deadline. A postponed timer is reinserted when its slot is popped.
   std::priority_queue<Slot, std::vector<Slot>, std::greater<>> slots_;
 };
 

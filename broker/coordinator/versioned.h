@@ -1,8 +1,9 @@
-// A value with the versions that are written but not yet committed. The newest version is what operations
-// decide on; the committed one is what readers may see; a failed write takes back the newest ones.
+// Versioned holds a value together with its versions whose writes are not committed yet. Operations work on
+// the newest version, and readers see the committed one. A failed write reverts the newest versions.
 //
-// Positions order the writes of a shard. A version at a position that is committed (or 0, from loading) is
-// committed.
+// Each version is tagged with the position of its write in the shard's sequence of writes. A version is
+// committed when that write is. Versions that were loaded from the log have the position kLoaded and are
+// always committed. This class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -18,11 +19,12 @@ inline constexpr WritePosition kLoaded = 0;
 template <typename V>
 class Versioned {
  public:
-  // The newest version; null if there is none or it is an erasure.
+  // Returns the newest version, or null if there is none or it is an erasure.
   V* Latest() { return newest_.value ? &*newest_.value : nullptr; }
   const V* Latest() const { return newest_.value ? &*newest_.value : nullptr; }
 
-  // The newest version that is no later than `committed`; null as above.
+  // Returns the newest version at or before the position `committed`, or null if there is none or it is an
+  // erasure.
   const V* Committed(WritePosition committed) const {
     for (const Version* version = &newest_; version != nullptr; version = version->older.get()) {
       if (version->position <= committed) return version->value ? &*version->value : nullptr;
@@ -30,7 +32,8 @@ class Versioned {
     return nullptr;
   }
 
-  // Makes `value`, or nothing, the version of `position`, which is no earlier than any before.
+  // Adds `value` as the version at `position`. Passing nullopt adds an erasure. `position` must not be lower
+  // than that of an earlier version.
   void Set(std::optional<V> value, WritePosition position) {
     if (position != kLoaded && position != newest_.position) {
       newest_.older = std::make_unique<Version>(std::move(newest_));
@@ -41,7 +44,7 @@ class Versioned {
     newest_.position = position;
   }
 
-  // Forgets what is older than the newest version at or before `committed`.
+  // Discards the versions that are superseded by the newest version at or before `committed`.
   void Commit(WritePosition committed) {
     for (Version* version = &newest_; version != nullptr; version = version->older.get()) {
       if (version->position > committed) continue;
@@ -51,7 +54,7 @@ class Versioned {
     }
   }
 
-  // Takes back every version after `committed`; `dropped` is given their values.
+  // Discards all versions after `committed`, and calls `dropped` with each of their values.
   template <typename Dropped>
   void Revert(WritePosition committed, Dropped&& dropped) {
     while (newest_.position > committed && newest_.older != nullptr) {
@@ -62,7 +65,7 @@ class Versioned {
   }
 
   bool HasUncommitted(WritePosition committed) const { return newest_.position > committed; }
-  // Nothing to keep: the newest version is an erasure and nothing is older.
+  // Returns whether the object holds no value in any version, so that it can be deleted.
   bool vacant() const { return !newest_.value && newest_.older == nullptr; }
 
  private:
