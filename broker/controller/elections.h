@@ -31,8 +31,8 @@ void AppendLeaderAndIsrUpdate(const DecisionContext& context, const BrokerChange
                               const TopicRules& rules, const TopicId& topic, PartitionIndex index,
                               const metadata::PartitionRegistration& partition, RecordList* records);
 
-// The result of elections that the controller starts on a timer. If `more` is true, the limit was reached, and
-// the caller must decide again after the write.
+// The result of elections that the controller starts on a timer. If `more` is true, the limit was reached,
+// and the caller must decide again after the write.
 struct Elections {
   RecordList records;
   bool more = false;
