@@ -1,11 +1,11 @@
 set(DOHLE_PROFILE operator)
 
-# What the operator believes of brokers, held against theirs.
+# Compares the operator's lists of broker settings with the broker's own tables.
 dohle_test(operator_live_config_test
   SRCS config_keys_test.cc live_config_test.cc
   DEPS operator_resources broker_config)
 
-# What the fixtures stand on.
+# The base fixtures.
 dohle_library(operator_api_world
   SRCS api_world.cc event_log.cc faulty_client.cc
   DEPS operator_runtime operator_local env_sim GTest::gtest)
@@ -17,7 +17,8 @@ dohle_test(operator_feature_levels_test
   SRCS feature_levels_test.cc
   DEPS reconcile_upgrading broker_metadata)
 
-# The operator's parts against the API server in memory, in virtual time. The sanitizers make minutes of it.
+# Tests of the operator's components against the in-memory API server, in simulated time. They take minutes
+# with the sanitizers.
 dohle_test(operator_runtime_faults_test
   SRCS runtime_test.cc
   DEPS operator_api_world

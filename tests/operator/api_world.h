@@ -1,5 +1,6 @@
-// What tests of the operator's parts stand on: a node of a simulated world with an API server in memory, a
-// client of it that misbehaves if told to, and the events that were told. Virtual time; one executor.
+// The base fixture for tests of the operator's components. It provides a simulated node, an in-memory API
+// server, a client that injects faults, and a log of the recorded events. Everything runs on one executor in
+// simulated time.
 #pragma once
 
 #include <memory>
@@ -13,19 +14,21 @@
 
 namespace dohle::tests {
 
-// A base of fixtures. Objects are in the namespace "ns".
+// All namespaced objects are in the namespace "ns".
 class ApiWorld {
  protected:
   explicit ApiWorld(uint64_t seed);
   ~ApiWorld();
-  // Ends whatever runs. A fixture that owns what its coroutines use does so in its destructor.
+  // Destroys all running coroutines. A fixture must call this in its destructor if the coroutines use its
+  // members.
   void Crash();
 
   void Do(env::Task<void> task) { env::Spawn(executor_, std::move(task)); }
-  // Both past the faults, and expected to be done.
+  // These methods apply and patch an object. They bypass the fault injection and fail the test on an error.
   env::Task<void> Apply(k8s::Resource resource, k8s::Json object, std::string field_manager = "kubectl");
   env::Task<void> Tamper(k8s::Resource resource, std::string name, k8s::Json patch);
-  // null: there is none. Past the faults; a millisecond passes.
+  // Returns the object, or null if it does not exist. It bypasses the fault injection and advances the time
+  // by one millisecond.
   k8s::Json Get(const k8s::Resource& resource, const std::string& name);
 
   env::SimWorld world_;

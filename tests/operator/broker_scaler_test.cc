@@ -1,5 +1,5 @@
-// The scaler of Clusters against an API server in memory and brokers that are metrics pages, in virtual time.
-// What is asked over Kafka's protocol is answered by one stand-in for all of them.
+// Tests the Cluster autoscaler against an in-memory API server, in simulated time. Each broker is only a
+// metrics endpoint, and one fake server answers all Kafka requests.
 
 #include "operator/reconcile/autoscaling/broker_scaler.h"
 
@@ -60,7 +60,7 @@ class BrokerScalerTest : public ApiWorld, public testing::Test {
     Do(scaler_->Run(scaler_stop_.get()));
   }
 
-  // What clients have brought each broker grows by `load_` a second.
+  // Serves a broker's metrics. The count of received bytes grows by `load_` per second.
   env::Task<http::HttpResponse> Page() {
     http::HttpResponse response;
     const double seconds = absl::ToDoubleSeconds(world_.now() - env::MonotonicTime());
@@ -80,7 +80,7 @@ class BrokerScalerTest : public ApiWorld, public testing::Test {
     pages_.push_back({host, 9404});
   }
 
-  // Three brokers whose disks are so full, and a topic with so many replicas.
+  // Simulates three brokers whose disks are filled to `disk_share`, and a topic with `replicas` replicas.
   void ServeKafka(double disk_share, int32_t replicas) {
     world_.network().set_pieces(false);
     broker_ = std::make_unique<kafka::client::TestBroker>(world_.AddNode("kafka"), kKafkaPort);
@@ -127,7 +127,7 @@ class BrokerScalerTest : public ApiWorld, public testing::Test {
         });
   }
 
-  // As a ClusterReconciler leaves it when nothing is in the way of anything.
+  // Sets the status that the Cluster reconciler reports for a healthy cluster.
   env::Task<void> BeReady(int64_t brokers) {
     Json patch = Json::object();
     patch["status"] = {{"phase", "Ready"}, {"readyReplicas", brokers}, {"observedGeneration", 1}};
@@ -173,7 +173,7 @@ TEST_F(BrokerScalerTest, ScalesOutThroughTheScaleSubresource) {
               Contains(HasSubstr("ScaledOut: From 3 to 6 brokers: 3 brokers carry 20.0 MiB/s each")));
 }
 
-TEST_F(BrokerScalerTest, FullDisksCallForMore) {
+TEST_F(BrokerScalerTest, ScalesOutWhenDisksFill) {
   ServeKafka(0.75, 3);
   Make(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8, "targetDiskPercent": 50}})");
   world_.RunFor(absl::Seconds(90));
@@ -183,7 +183,7 @@ TEST_F(BrokerScalerTest, FullDisksCallForMore) {
                                  "75 % full on average, 50 % are asked for")));
 }
 
-TEST_F(BrokerScalerTest, ScalesInToAsManyAsATopicHasReplicas) {
+TEST_F(BrokerScalerTest, DoesNotScaleInBelowReplicationFactor) {
   load_ = 0;
   ServeKafka(0, 4);
   Make(R"({"brokers": 6, "autoscaling": {"minBrokers": 1, "maxBrokers": 8, "scaleInStabilizationSeconds": 60,
@@ -197,7 +197,7 @@ TEST_F(BrokerScalerTest, ScalesInToAsManyAsATopicHasReplicas) {
   EXPECT_THAT(events_.lines, Contains(HasSubstr("ScaledIn: From 6 to 4 brokers: ")));
 }
 
-TEST_F(BrokerScalerTest, ADryRunTellsOnce) {
+TEST_F(BrokerScalerTest, DryRunReportsAdviceOnce) {
   load_ = 19 * kMiB;
   Make(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8, "dryRun": true,
                                          "targetBytesPerSecondPerBroker": "10Mi"}})");
@@ -222,7 +222,7 @@ TEST_F(BrokerScalerTest, ANewOperatorKeepsTheCooldown) {
   EXPECT_EQ(Brokers(), 8);
 }
 
-TEST_F(BrokerScalerTest, WithoutAutoscalingNothingIsTold) {
+TEST_F(BrokerScalerTest, RemovesStatusWhenAutoscalingIsDisabled) {
   Make(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8,
                                          "targetBytesPerSecondPerBroker": "100Mi"}})");
   world_.RunFor(absl::Minutes(2));

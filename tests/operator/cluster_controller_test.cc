@@ -1,5 +1,5 @@
-// The Cluster reconciler against an API server in memory that misbehaves, with a kubelet that takes its time:
-// from every point it converges, and no Pod is started or stopped more often than was asked.
+// Tests the Cluster reconciler against a faulty in-memory API server and a slow kubelet. The reconciler must
+// converge from every state, and must not start or stop a Pod more often than necessary.
 
 #include <gtest/gtest.h>
 
@@ -49,13 +49,13 @@ class ClusterControllerTest : public ClusterWorld, public testing::TestWithParam
     ClusterWorld::StartOperator(kafka_, [this](std::string) { return Tell(version_); });
   }
 
-  // States `brokers`, because the operator would otherwise write the field and so raise the generation.
+  // Sets `brokers` explicitly, because the operator would otherwise write the field and raise the generation.
   env::Task<void> ApplyCluster(Json spec, Json annotations = Json::object()) {
     spec.emplace("brokers", 1);
     return ClusterWorld::ApplyCluster(std::move(spec), std::move(annotations));
   }
 
-  // Pods become ready some time after they are made, and go some time after they are told to.
+  // Pods become ready shortly after their creation, and disappear shortly after their deletion.
   env::Task<void> RunPod(Json pod) override {
     if (pods_.insert(k8s::FindString(pod, "metadata.uid")).second) ++started_;
     if (IsLeaving(pod)) {
@@ -67,7 +67,7 @@ class ClusterControllerTest : public ClusterWorld, public testing::TestWithParam
       const Json on_node = OnNode();
       co_await Tamper(k8s::kPods, k8s::FindString(pod, "metadata.name"), on_node);
     }
-    // The container that waits for the rack.
+    // Simulates the init container that waits for the rack.
     if (k8s::Find(pod, "spec.initContainers") != nullptr) {
       const auto* told = k8s::Find(pod, "metadata.annotations");
       if (told == nullptr || !told->contains("dohle.dev/rack-node")) co_return;
@@ -78,7 +78,7 @@ class ClusterControllerTest : public ClusterWorld, public testing::TestWithParam
     kafka_.features["metadata.version"].max = newer ? 30 : 29;
     co_await ShowRunning(std::move(pod));
   }
-  // Braced JSON has no place in a coroutine (g++ 12).
+  // This is built outside of the coroutine, because g++ 12 cannot handle braced JSON literals in one.
   static Json OnNode() { return {{"spec", {{"nodeName", "n1"}}}}; }
 
   env::Task<void> MakeNode(Json labels) {
@@ -112,13 +112,13 @@ class ClusterControllerTest : public ClusterWorld, public testing::TestWithParam
   }
 
   WellKafka kafka_;
-  std::string version_;  // of the broker that runs
+  std::string version_;  // The version of the running broker.
   std::set<std::string> pods_;
   int started_ = 0;
-  std::vector<std::string> racks_;  // that brokers started with
+  std::vector<std::string> racks_;  // The rack with which each broker Pod started.
 };
 
-TEST_P(ClusterControllerTest, FromNothingToReadyAndQuietThen) {
+TEST_P(ClusterControllerTest, BecomesReadyAndThenStopsWriting) {
   StartOperator();
   Do(ApplyCluster(Json::object()));
   ASSERT_TRUE(BecomesReady(1, absl::Seconds(10)));
@@ -132,7 +132,7 @@ TEST_P(ClusterControllerTest, FromNothingToReadyAndQuietThen) {
   EXPECT_EQ(faulty_->writes(), writes) << "nothing changes, yet something is written";
 }
 
-TEST_P(ClusterControllerTest, ThroughFaultsAndRestartsOfTheOperator) {
+TEST_P(ClusterControllerTest, ConvergesDespiteFaultsAndOperatorRestarts) {
   faulty_->Set({.before = 0.15,
                 .after = 0.15,
                 .conflict = 0.05,
@@ -153,8 +153,9 @@ TEST_P(ClusterControllerTest, ThroughFaultsAndRestartsOfTheOperator) {
   EXPECT_EQ(started_, 2) << "a broker was restarted for no reason";
 }
 
-// An operator that makes other Pods, another server.properties and another image of the same Cluster.
-TEST_P(ClusterControllerTest, AnotherOperatorRestartsNobody) {
+// The new operator generates different Pods, a different server.properties and a different default image for
+// the same Cluster.
+TEST_P(ClusterControllerTest, OperatorUpgradeRestartsNoBroker) {
   faulty_->Set({.before = 0.1, .after = 0.1, .conflict = 0.05, .most_delay = absl::Milliseconds(200)});
   StartOperator();
   Do(ApplyCluster(Json::object()));
@@ -184,7 +185,7 @@ TEST_P(ClusterControllerTest, AnotherOperatorRestartsNobody) {
   world_.RunFor(absl::Minutes(10));
   EXPECT_EQ(faulty_->writes(), writes);
 
-  // With the next restart, whatever it is for, it comes to the Pod; the image by itself only.
+  // The next restart applies the new Pod spec, whatever its cause. The new image is applied only on request.
   const Json roll = {{"metadata", {{"annotations", {{"dohle.dev/roll", "1"}}}}}};
   Do(Tamper(k8s::kClusters, "quickstart", roll));
   world_.RunFor(absl::Minutes(1));
@@ -199,7 +200,7 @@ TEST_P(ClusterControllerTest, AnotherOperatorRestartsNobody) {
             "dohle-broker:tomorrow");
 }
 
-TEST_P(ClusterControllerTest, AnImageThatIsNamedNoMoreIsKept) {
+TEST_P(ClusterControllerTest, KeepsImageWhenFieldIsRemoved) {
   StartOperator();
   Do(ApplyCluster({{"image", "registry.example/dohle:7"}}));
   ASSERT_TRUE(BecomesReady(1));
@@ -209,7 +210,7 @@ TEST_P(ClusterControllerTest, AnImageThatIsNamedNoMoreIsKept) {
   EXPECT_EQ(started_, 1);
 }
 
-TEST_P(ClusterControllerTest, LevelsAreRaisedAfterTheSoakAndThenThereIsNoWayBack) {
+TEST_P(ClusterControllerTest, RaisesFeatureLevelsAfterSoakAndThenRefusesRollback) {
   ASSERT_NO_FATAL_FAILURE(UpgradeFromAToB());
   world_.RunFor(absl::Minutes(7));
   Json status = Get(k8s::kClusters, "quickstart")["status"];
@@ -246,7 +247,7 @@ TEST_P(ClusterControllerTest, LevelsAreRaisedAfterTheSoakAndThenThereIsNoWayBack
   EXPECT_EQ(started_, 2);
 }
 
-TEST_P(ClusterControllerTest, BackBeforeTheSoakEnds) {
+TEST_P(ClusterControllerTest, AllowsRollbackDuringSoak) {
   ASSERT_NO_FATAL_FAILURE(UpgradeFromAToB());
   world_.RunFor(absl::Minutes(10));
   Do(ApplyCluster(Soaking("a")));
@@ -268,7 +269,7 @@ TEST_P(ClusterControllerTest, DriftIsMended) {
   EXPECT_EQ(selector["dohle.dev/cluster"], "quickstart");
 }
 
-TEST_P(ClusterControllerTest, AStrangersObjectBlocksAndIsTold) {
+TEST_P(ClusterControllerTest, ReportsConflictWithForeignObject) {
   Json service = k8s::NewObject(k8s::kServices, {"ns", "quickstart-bootstrap"});
   service["spec"]["type"] = "ExternalName";
   Do([](k8s::Client* store, Json object) -> env::Task<void> {
@@ -283,8 +284,8 @@ TEST_P(ClusterControllerTest, AStrangersObjectBlocksAndIsTold) {
   EXPECT_NE(text.find("delete or rename it"), std::string::npos) << text;
 }
 
-// As where the node port that a listener names is taken.
-TEST_P(ClusterControllerTest, ARefusedServiceKeepsNoBrokerAway) {
+// This happens, for example, if the node port of a listener is already in use.
+TEST_P(ClusterControllerTest, RejectedServiceDoesNotBlockPodCreation) {
   StartOperator();
   Do(ApplyCluster(Json::object()));
   ASSERT_TRUE(BecomesReady(1));
@@ -304,8 +305,8 @@ TEST_P(ClusterControllerTest, ARefusedServiceKeepsNoBrokerAway) {
   EXPECT_TRUE(BecomesReady(1));
 }
 
-// As by the CRDs of an earlier version.
-TEST_P(ClusterControllerTest, ARefusedStatusIsTold) {
+// This happens, for example, if the CRDs of an earlier version are installed.
+TEST_P(ClusterControllerTest, ReportsRejectedStatusUpdate) {
   StartOperator();
   faulty_->Refuse("quickstart");
   Do(ApplyCluster(Json::object()));
@@ -315,8 +316,8 @@ TEST_P(ClusterControllerTest, ARefusedStatusIsTold) {
   EXPECT_TRUE(BecomesReady(1));
 }
 
-// As for a toleration, a request above its limit, or a PriorityClass that isn't there.
-TEST_P(ClusterControllerTest, APodThatIsRefusedTakesNobodysPlace) {
+// A Pod can be rejected for an invalid toleration, a request above its limit, or a missing PriorityClass.
+TEST_P(ClusterControllerTest, KeepsPodIfItsReplacementWouldBeRejected) {
   store_->AddRule(k8s::kPods, [](Json& pod, const Json*) -> Status {
     if (k8s::FindString(pod, "spec.priorityClassName") != "missing") return OkStatus();
     return MakeStatus(StatusCode::kInvalidArgument, "no PriorityClass with name missing was found");
@@ -347,7 +348,7 @@ TEST_P(ClusterControllerTest, APodThatIsRefusedTakesNobodysPlace) {
   EXPECT_EQ(started_, 1);
 }
 
-TEST_P(ClusterControllerTest, AQuotaThatTheOldPodFillsHoldsUpNoRestart) {
+TEST_P(ClusterControllerTest, QuotaUsedByOldPodDoesNotBlockRestart) {
   store_->AddRule(k8s::kPods, [](Json& pod, const Json*) -> Status {
     if (k8s::FindString(pod, "metadata.name") == "quickstart-broker-0") return OkStatus();
     return MakeStatus(StatusCode::kPermissionDenied, "exceeded quota: one, requested: pods=1, used: pods=1");
@@ -360,8 +361,8 @@ TEST_P(ClusterControllerTest, AQuotaThatTheOldPodFillsHoldsUpNoRestart) {
   EXPECT_EQ(started_, 2);
 }
 
-// It froze before it could take its step, and another leads by now.
-TEST_P(ClusterControllerTest, WhoLeadsNoMoreAsksNothingOfTheBrokers) {
+// The operator was paused before it could act, and another instance has become the leader.
+TEST_P(ClusterControllerTest, FormerLeaderSendsNoKafkaChanges) {
   ASSERT_NO_FATAL_FAILURE(UpgradeFromAToB());
   world_.RunFor(absl::Minutes(7));
   leads_ = false;
@@ -372,7 +373,7 @@ TEST_P(ClusterControllerTest, WhoLeadsNoMoreAsksNothingOfTheBrokers) {
   EXPECT_EQ(kafka_.features["metadata.version"].level, 30);
 }
 
-TEST_P(ClusterControllerTest, ABrokerThatDoesNotAnswerIsTold) {
+TEST_P(ClusterControllerTest, ReportsUnresponsiveBroker) {
   StartOperator();
   Do(ApplyCluster(Json::object()));
   ASSERT_TRUE(BecomesReady(1));
@@ -395,7 +396,7 @@ TEST_P(ClusterControllerTest, ABrokerWaitsForItsRack) {
   EXPECT_NE(text.find("the Node has no label example.com/zone"), std::string::npos) << text;
   EXPECT_EQ(racks_, std::vector<std::string>{""});
 
-  // Once it is known the broker is restarted with it, and then no more.
+  // When the rack becomes known, the broker is restarted exactly once.
   Do(MakeNode({{"example.com/zone", "a"}}));
   world_.RunFor(absl::Seconds(30));
   ASSERT_TRUE(BecomesReady(1));

@@ -11,7 +11,7 @@ namespace {
 
 using k8s::Json;
 
-// Braced JSON has no place in a coroutine (g++ 12).
+// This is built outside of the coroutine, because g++ 12 cannot handle braced JSON literals in one.
 Json RunningStatus() {
   return {{"status",
            {{"phase", "Running"},

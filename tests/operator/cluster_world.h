@@ -1,5 +1,6 @@
-// The Cluster quickstart of the namespace "ns": its controller, which can be started anew at any moment, and
-// a kubelet that takes its time. Virtual time; one executor.
+// The base fixture for tests of the Cluster "quickstart" in the namespace "ns". It provides the Cluster
+// controller, which can be restarted at any time, and a fake kubelet that reacts with a delay. Everything
+// runs on one executor in simulated time.
 #pragma once
 
 #include <memory>
@@ -11,31 +12,33 @@
 
 namespace dohle::tests {
 
-// A base of fixtures, which say what becomes of a Pod.
+// Derived fixtures implement RunPod() to decide how Pods start and terminate.
 class ClusterWorld : public ApiWorld {
  protected:
   explicit ClusterWorld(uint64_t seed) : ApiWorld(seed) {}
   virtual ~ClusterWorld();
 
-  // Starts the operator; a running one is stopped first, without a word. `kafka` until the next one or Crash.
+  // Starts the operator, and first stops the previous one if it is running. `kafka` must stay alive until the
+  // next call or until Crash().
   void StartOperator(reconcile::KafkaControl& kafka, reconcile::AskVersion ask_version = nullptr);
 
-  // Shows each Pod that doesn't run, or is to go, to RunPod several times a second, for ever.
+  // Runs forever. Several times per second, it calls RunPod() for each Pod that is not running or is
+  // terminating.
   env::Task<void> Kubelet();
   virtual env::Task<void> RunPod(k8s::Json pod) = 0;
   static bool IsLeaving(const k8s::Json& pod);
   static bool IsRunning(const k8s::Json& pod);
   env::Task<void> Remove(k8s::Json pod);
-  env::Task<void> ShowRunning(k8s::Json pod);  // and ready
+  env::Task<void> ShowRunning(k8s::Json pod);  // Marks the Pod as running and ready.
 
   env::Task<void> ApplyCluster(k8s::Json spec, k8s::Json annotations = k8s::Json::object());
   k8s::Json Cluster() { return Get(k8s::kClusters, "quickstart"); }
   std::string Phase();
-  // It has looked at what was asked last.
+  // Returns whether the operator has observed the latest generation of `cluster`.
   static bool HasSeen(const k8s::Json& cluster);
 
-  resources::Options options_;  // of the next operator
-  bool leads_ = true;           // what it is told whenever it asks
+  resources::Options options_;  // The options for the next StartOperator() call.
+  bool leads_ = true;           // Whether the operator considers itself the leader.
 
  private:
   static env::Task<void> Start(reconcile::ClusterController* controller, env::StopSignal* stop);

@@ -1,6 +1,6 @@
-// Dedicated controllers, with an API server and a Kafka cluster that misbehave and an operator that is
-// restarted at any moment: they become as many as were asked last, the vote goes over to them and back, and
-// nobody who votes is ever without being a controller.
+// Tests dedicated controllers with a faulty API server, a faulty Kafka cluster and operator restarts at
+// random times. The number of controllers must converge to the spec, the quorum must migrate between brokers
+// and dedicated controllers, and every voter must always have the controller role.
 
 #include <gtest/gtest.h>
 
@@ -26,7 +26,7 @@ class ControllersTest : public ScaleWorld, public testing::TestWithParam<uint64_
   }
 };
 
-TEST_P(ControllersTest, BeginWithTheVoteAndChangeTheirNumber) {
+TEST_P(ControllersTest, StartAsVotersAndScale) {
   StartOperator();
   Ask(3, Dedicated(3));
   ASSERT_TRUE(Ready({0, 1, 2, 1000, 1001, 1002}));
@@ -46,7 +46,7 @@ TEST_P(ControllersTest, BeginWithTheVoteAndChangeTheirNumber) {
   ASSERT_TRUE(Ready({0, 1, 2, 1000}));
   EXPECT_EQ(kafka_.voters(), (Ids{1000}));
   EXPECT_EQ(Claim(1004)["metadata"]["annotations"]["dohle.dev/removal"], "done");
-  // The claims that were kept are taken up again, and go if that is asked for.
+  // The retained claims are reused, and are deleted if the policy requires it.
   Ask(3, Dedicated(3, "Delete"));
   ASSERT_TRUE(Ready({0, 1, 2, 1000, 1001, 1002}));
   EXPECT_EQ(kafka_.voters(), (Ids{1000, 1001, 1002}));
@@ -59,7 +59,7 @@ TEST_P(ControllersTest, BeginWithTheVoteAndChangeTheirNumber) {
   EXPECT_EQ(faulty_->writes(), writes) << "nothing changes, yet something is written";
 }
 
-TEST_P(ControllersTest, TheVoteGoesOverAndBack) {
+TEST_P(ControllersTest, QuorumMigratesToDedicatedControllersAndBack) {
   StartOperator();
   Ask(3);
   ASSERT_TRUE(Ready({0, 1, 2}));
@@ -84,7 +84,7 @@ TEST_P(ControllersTest, ThroughFaultsAndRestartsFromEverywhere) {
   int brokers = 3, controllers = 1;
   Ask(brokers, Dedicated(controllers));
   for (int round = 0; round < 8; ++round) {
-    // 0: brokers vote.
+    // With zero dedicated controllers, the brokers are the voters.
     const auto sort = static_cast<int>(node_.env().random.Below(4));
     controllers = sort == 0 ? 0 : 2 * sort - 1;
     brokers = 1 + static_cast<int>(node_.env().random.Below(5));
@@ -145,7 +145,7 @@ TEST_P(ControllersTest, AreRestartedOneAtATimeBeforeTheBrokers) {
   ExpectNoHarm();
 }
 
-TEST_P(ControllersTest, AreFencedAsLongAsTheOthersAreAMajority) {
+TEST_P(ControllersTest, AreFencedOnlyIfMajorityRemains) {
   StartOperator();
   Ask(1, Dedicated(3));
   ASSERT_TRUE(Ready({0, 1000, 1001, 1002}));
@@ -165,7 +165,7 @@ TEST_P(ControllersTest, AreFencedAsLongAsTheOthersAreAMajority) {
   ExpectNoHarm();
 }
 
-TEST_P(ControllersTest, GetOtherVolumesOneByOneThroughFaultsAndRestarts) {
+TEST_P(ControllersTest, ReplaceVolumesOneAtATimeDespiteFaults) {
   const auto sized = [](const char* size) {
     Json spec = Dedicated(3);
     spec["dedicatedControllers"]["storage"] = {{"size", size}};
@@ -202,7 +202,7 @@ TEST_P(ControllersTest, GetOtherVolumesOneByOneThroughFaultsAndRestarts) {
   ExpectNoHarm();
 }
 
-TEST_P(ControllersTest, SleepAndWakeWithTheBrokers) {
+TEST_P(ControllersTest, HibernateAndResumeWithBrokers) {
   StartOperator();
   Ask(2, Dedicated(3));
   ASSERT_TRUE(Ready({0, 1, 1000, 1001, 1002}));
@@ -220,7 +220,7 @@ TEST_P(ControllersTest, SleepAndWakeWithTheBrokers) {
   ExpectNoHarm();
 }
 
-// It comes back as another voter, never as the one that has forgotten what it voted for.
+// A controller that has lost its disk has lost its votes too, so it must rejoin with a new directory ID.
 TEST_P(ControllersTest, ALostClaimIsAnotherVoter) {
   StartOperator();
   Ask(1, Dedicated(3));

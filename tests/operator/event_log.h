@@ -1,4 +1,4 @@
-// Events, kept as they were told. One executor.
+// EventLog records Kubernetes events in memory for tests. It must be used on one executor.
 #pragma once
 
 #include <map>
@@ -19,12 +19,12 @@ class EventLog : public reconcile::EventSink {
                std::string_view action, std::string note) override {
     Normal(resource, regarding, reason, action, std::move(note));
   }
-  // Of all objects.
+  // Returns the number of events with `reason`, for all objects.
   int Count(std::string_view reason) const;
   std::string Text() const;
 
-  std::map<std::pair<std::string, std::string>, int> counts;  // by uid and reason
-  std::vector<std::string> lines;                             // "NAMESPACE/NAME REASON: NOTE"
+  std::map<std::pair<std::string, std::string>, int> counts;  // Indexed by the object's UID and the reason.
+  std::vector<std::string> lines;                             // Each line is "NAMESPACE/NAME REASON: NOTE".
 };
 
 }  // namespace dohle::tests

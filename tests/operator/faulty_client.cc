@@ -9,7 +9,7 @@
 namespace dohle::tests {
 namespace {
 
-constexpr absl::Duration kSilence = absl::Seconds(30);  // rest_client.h's patience
+constexpr absl::Duration kSilence = absl::Seconds(30);  // The request timeout of rest_client.h.
 
 const Status& StatusOf(const Status& status) { return status; }
 template <typename T>
@@ -23,7 +23,7 @@ env::Task<StatusOr<k8s::Json>> Invalid() {
 
 }  // namespace
 
-// Goes silent or ends by chance; silent, it still eats what it is sent.
+// A watch that randomly ends or stalls. A stalled watch delivers no further events.
 class FaultyWatch : public k8s::Watch {
  public:
   FaultyWatch(std::unique_ptr<k8s::Watch> inner, FaultyClient& client)
@@ -68,7 +68,7 @@ env::Task<Status> FaultyClient::Before(bool write) {
     constexpr uint64_t kSteps = 1000;
     co_await env::Sleep(faults_.most_delay * static_cast<double>(random_.Below(kSteps)) / kSteps);
   }
-  // Without it no chance is taken: the runs of the other faults stay as they are.
+  // No random number is drawn if this fault is disabled, so that it does not change the runs of other tests.
   if (faults_.silent > 0 && Happens(faults_.silent)) {
     co_await env::Sleep(kSilence);
     co_return MakeStatus(StatusCode::kDeadlineExceeded, "no answer");

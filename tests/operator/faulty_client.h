@@ -1,5 +1,6 @@
-// A Kubernetes API that misbehaves: a client between the operator and its API server that fails calls before
-// or after they were done, answers late, and ends or silences watches. By seed; virtual time.
+// FaultyClient injects faults between the operator and its API server. It fails calls before or after they
+// take effect, delays responses, and ends or stalls watches. The faults are reproducible from the seed of the
+// simulation.
 #pragma once
 
 #include <memory>
@@ -13,22 +14,25 @@ namespace dohle::tests {
 
 class FaultyClient : public k8s::Client {
  public:
+  // Each `double` is a probability between 0 and 1.
   struct Faults {
-    double before = 0;    // chance that a call fails and was not done
-    double after = 0;     // chance that it was done and fails all the same
-    double conflict = 0;  // chance that a write is refused as a conflict
-    double silent = 0;    // chance that a call isn't done, and fails only after half a minute
-    double watch = 0;     // chance, at each event, that its watch goes silent or ends
-    bool reads = true;    // whether calls that read are failed and delayed too
+    double before = 0;    // A call fails without taking effect.
+    double after = 0;     // A call takes effect, but still fails.
+    double conflict = 0;  // A write is rejected with a conflict.
+    double silent = 0;    // A call has no effect and times out after 30 seconds.
+    double watch = 0;     // At each event, the watch stalls or ends.
+    bool reads = true;    // If false, reads are neither failed nor delayed.
+    // The longest random delay of a call.
     absl::Duration most_delay = absl::ZeroDuration();
   };
-  // Both outlive it.
+  // `inner` and `random` must outlive this object.
   FaultyClient(k8s::Client& inner, env::Random& random) : inner_(inner), random_(random) {}
 
   void Set(const Faults& faults) { faults_ = faults; }
-  // Whatever is asked of an object of that name, the server finds it invalid; "" = none.
+  // Rejects every Apply() of an object with this name as invalid. An empty name turns this off.
   void Refuse(std::string name) { refused_ = std::move(name); }
-  int64_t writes() const { return writes_; }  // that reached the inner client and were done
+  // Returns the number of writes that the inner client has completed successfully.
+  int64_t writes() const { return writes_; }
 
   env::Task<StatusOr<k8s::Json>> Get(k8s::Resource resource, k8s::ObjectName name) override;
   env::Task<StatusOr<k8s::ListPage>> List(k8s::Resource resource, k8s::ListOptions options) override;

@@ -1,4 +1,5 @@
-// The levels to which the operator raises a cluster are those with which brokers of that version make one.
+// Checks that the operator upgrades a cluster to the same feature levels with which brokers of that version
+// format a new one.
 
 #include <gtest/gtest.h>
 
@@ -8,7 +9,7 @@
 namespace dohle::reconcile {
 namespace {
 
-TEST(FeatureLevelsTest, AreThoseOfNewClusters) {
+TEST(FeatureLevelsTest, MatchDefaultsOfNewClusters) {
   Features features;
   for (const auto& [name, range] : metadata::BrokerSupportedFeatures()) features[name].max = range.max;
   for (int16_t level = metadata::kMinMetadataVersion; level <= metadata::kLatestMetadataVersion; ++level) {

@@ -1,5 +1,5 @@
-// Brokers that hang, Nodes that are lost, disks that fail, under an API server and a Kafka cluster that
-// misbehave: what can be healed is, nothing that somebody may still need is taken away.
+// Tests automatic healing of hanging brokers, lost Nodes and failed disks, with a faulty API server and Kafka
+// cluster. The operator must repair what it can, and must never delete data that may still be needed.
 
 #include <gtest/gtest.h>
 
@@ -29,7 +29,7 @@ TEST_P(HealTest, ABrokerThatHangsIsRestartedOnce) {
   ExpectNoHarm();
 }
 
-TEST_P(HealTest, OneThatHangsAgainAndAgainIsRestartedLessAndLess) {
+TEST_P(HealTest, BacksOffWhenBrokerKeepsHanging) {
   if (!FullScale()) GTEST_SKIP() << kNeedsFullScale;
   ASSERT_NO_FATAL_FAILURE(Begin(3));
   sick_ = {2};
@@ -43,7 +43,7 @@ TEST_P(HealTest, OneThatHangsAgainAndAgainIsRestartedLessAndLess) {
   ASSERT_TRUE(Ready({0, 1, 2}, absl::Minutes(31)));
 }
 
-TEST_P(HealTest, OnlyReported) {
+TEST_P(HealTest, ReportModeTakesNoAction) {
   ASSERT_NO_FATAL_FAILURE(Begin(3, {{"healing", {{"mode", "Report"}}}}));
   const std::string before = UidOf(1);
   kafka_.Fail(1);
@@ -60,7 +60,8 @@ TEST_P(HealTest, OnlyReported) {
 
 TEST_P(HealTest, TheQuorumIsNeverPutAtRisk) {
   ASSERT_NO_FATAL_FAILURE(Begin(5));
-  // Two voters of three are needed, and one of them hangs besides a broker that doesn't vote.
+  // One of the three voters hangs, together with a broker that is not a voter. The other two voters must stay
+  // up.
   kafka_.Fail(1);
   kafka_.Fail(4);
   ASSERT_TRUE(Ready({0, 1, 2, 3, 4}, absl::Minutes(2)));
@@ -68,7 +69,7 @@ TEST_P(HealTest, TheQuorumIsNeverPutAtRisk) {
   ExpectNoHarm();
 }
 
-TEST_P(HealTest, APodOnALostNodeWaitsForSomebodyWhoKnowsThatItIsOff) {
+TEST_P(HealTest, PodOnLostNodeIsForceDeletedOnlyAfterNodeIsRemoved) {
   ASSERT_NO_FATAL_FAILURE(Begin(3));
   const std::string before = UidOf(1);
   LoseNode(1);
@@ -76,7 +77,7 @@ TEST_P(HealTest, APodOnALostNodeWaitsForSomebodyWhoKnowsThatItIsOff) {
   EXPECT_EQ(UidOf(1), before);
   EXPECT_EQ(WhyDegraded(), "PodStuckTerminating");
   EXPECT_NE(k8s::WriteJson(Cluster()["status"]).find("node.kubernetes.io/out-of-service"), std::string::npos);
-  // The operator finds it again after a restart.
+  // A restarted operator detects the stuck Pod again.
   StartOperator();
   Do(Remove(k8s::kNodes, {"", NodeOf(1)}));
   ASSERT_TRUE(Ready({0, 1, 2}, absl::Minutes(1)));
@@ -85,11 +86,11 @@ TEST_P(HealTest, APodOnALostNodeWaitsForSomebodyWhoKnowsThatItIsOff) {
   ExpectNoHarm();
 }
 
-TEST_P(HealTest, ABrokerThatIsStillHeardIsNotBuried) {
+TEST_P(HealTest, DoesNotForceDeleteBrokerThatStillSendsHeartbeats) {
   if (!FullScale()) GTEST_SKIP() << kNeedsFullScale;
   ASSERT_NO_FATAL_FAILURE(Begin(3));
   const std::string before = UidOf(1);
-  dead_ = {1};  // its kubelet only
+  dead_ = {1};  // Only the kubelet is down.
   Do(SetNode(1, false));
   Do(Remove(k8s::kPods, {"ns", PodOf(1)}));
   Do(Remove(k8s::kNodes, {"", NodeOf(1)}));
@@ -115,7 +116,7 @@ TEST_P(HealTest, ADamagedDiskIsReplacedAndFilled) {
   ExpectNoHarm();
 }
 
-TEST_P(HealTest, DataThatTheBrokerDoesNotUnderstandIsKept) {
+TEST_P(HealTest, KeepsVolumeWithUnreadableData) {
   ASSERT_NO_FATAL_FAILURE(Begin(3, {{"healing", {{"replaceAfterSeconds", 10}}}}));
   const std::string before = disks_[1];
   Damage(1, /*exit_code=*/3);
@@ -148,7 +149,7 @@ TEST_P(HealTest, AVolumeIsNotWipedTwiceForTheSameCause) {
   ExpectNoHarm();
 }
 
-TEST_P(HealTest, TheLastCopyStays) {
+TEST_P(HealTest, KeepsLastCopyOfPartition) {
   ASSERT_NO_FATAL_FAILURE(Begin(3, {{"healing", {{"replaceAfterSeconds", 10}}}}));
   kafka_.CreateTopic("alone", 3, 1);
   const std::string before = disks_[1];
@@ -176,7 +177,7 @@ TEST_P(HealTest, TwoDisksAreReplacedOneAfterTheOther) {
   ExpectNoHarm();
 }
 
-TEST_P(HealTest, ALocalVolumeOfALostNode) {
+TEST_P(HealTest, ReplacesLocalVolumeOfLostNode) {
   local_volumes_ = true;
   ASSERT_NO_FATAL_FAILURE(Begin(3));
   const std::string before = disks_[2];
@@ -191,8 +192,8 @@ TEST_P(HealTest, ALocalVolumeOfALostNode) {
   ExpectNoHarm();
 }
 
-// Its zone is full, or cordoned, when the Node that it was made for is long gone.
-TEST_P(HealTest, AVolumeInTheNetworkOutlivesItsNode) {
+// The volume's original Node has been deleted, and its zone is full or cordoned.
+TEST_P(HealTest, KeepsNetworkVolumeOfLostNode) {
   if (!FullScale()) GTEST_SKIP() << kNeedsFullScale;
   ASSERT_NO_FATAL_FAILURE(Begin(3));
   const std::string before = disks_[2];
@@ -207,7 +208,7 @@ TEST_P(HealTest, AVolumeInTheNetworkOutlivesItsNode) {
   ExpectNoHarm();
 }
 
-TEST_P(HealTest, ANodeThatIsThereKeepsItsVolumes) {
+TEST_P(HealTest, KeepsLocalVolumeWhileNodeExists) {
   if (!FullScale()) GTEST_SKIP() << kNeedsFullScale;
   local_volumes_ = true;
   ASSERT_NO_FATAL_FAILURE(Begin(3));
@@ -230,7 +231,7 @@ TEST_P(HealTest, ANodeThatIsThereKeepsItsVolumes) {
   ExpectNoHarm();
 }
 
-TEST_P(HealTest, ThroughFaultsAndRestarts) {
+TEST_P(HealTest, HealsDespiteFaultsAndOperatorRestarts) {
   ASSERT_NO_FATAL_FAILURE(Begin(5, {{"healing", {{"replaceAfterSeconds", 30}}}}));
   Faults();
   for (int round = 0; round < Scaled(2, 6); ++round) {

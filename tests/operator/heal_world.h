@@ -1,5 +1,5 @@
-// Machines on which brokers hang, Nodes are lost and disks fail, with an operator, an API server in memory
-// and a Kafka cluster that misbehave when they are told to. For tests; virtual time.
+// The fixture for the tests of automatic healing. It simulates hanging brokers, lost Nodes and failing disks
+// around an operator, an in-memory API server and a KafkaModel, in simulated time.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -20,7 +20,8 @@ using k8s::Json;
 using k8s::ObjectName;
 using Ids = std::set<int32_t>;
 
-// What a Pod's arguments say of the first voters: "0@host:9093:directory,...".
+// Returns the IDs of the initial voters in a Pod's arguments, which have the form
+// "0@host:9093:directory,...".
 inline Ids FirstVoters(const Json& pod) {
   Ids ids;
   const Json& arguments = pod["spec"]["containers"][0]["args"];
@@ -42,13 +43,13 @@ class HealTest : public ClusterWorld, public testing::TestWithParam<uint64_t> {
 
   void StartOperator() { ClusterWorld::StartOperator(kafka_); }
 
-  // ---- the machines
+  // ---- The simulated machines
 
   static int32_t IdOf(const Json& pod) {
     return std::stoi(pod["metadata"]["labels"]["dohle.dev/broker-id"].get<std::string>());
   }
   static std::string NodeOf(int32_t id) { return "node-" + std::to_string(id); }
-  // Braced JSON has no place in a coroutine (g++ 12).
+  // These objects are built outside of coroutines, because g++ 12 cannot handle braced JSON literals in them.
   static Json Running() {
     return {{"status",
              {{"phase", "Running"},
@@ -80,7 +81,7 @@ class HealTest : public ClusterWorld, public testing::TestWithParam<uint64_t> {
     return {{"metadata", {{"annotations", {{"volume.kubernetes.io/selected-node", node}}}}},
             {"spec", {{"volumeName", volume}}}};
   }
-  // On the node's own disks, or anywhere in its zone.
+  // Returns a PersistentVolume that is bound to `node` if `local_volumes_` is set, and otherwise to its zone.
   Json Volume(const std::string& name, const std::string& node) const {
     const char* key = local_volumes_ ? "kubernetes.io/hostname" : "topology.kubernetes.io/zone";
     Json expression = {
@@ -94,7 +95,8 @@ class HealTest : public ClusterWorld, public testing::TestWithParam<uint64_t> {
   env::Task<void> SetStatus(ObjectName pod, Json status) {
     static_cast<void>(co_await store_->MergePatch(k8s::kPods, pod, status, k8s::Subresource::kStatus));
   }
-  // "": it waits.
+  // Binds the Pod to a Node and provisions its volume. Returns the Node's name, or an empty string if the Pod
+  // is unschedulable.
   env::Task<std::string> Schedule(ObjectName name, int32_t id, Json claim) {
     const std::string made_for = FindAnnotation(claim);
     std::string node = dead_.contains(id) ? "spare" : NodeOf(id);
@@ -165,7 +167,7 @@ class HealTest : public ClusterWorld, public testing::TestWithParam<uint64_t> {
     kafka_.Fail(id);
     Do(SetStatus({"ns", PodOf(id)}, Crashing(exit_code)));
   }
-  // By somebody who knows how.
+  // Repairs the broker's volume, as an administrator would.
   void Mend(int32_t id) {
     damaged_.erase(disks_[id]);
     kafka_.Start(id, {});
@@ -191,10 +193,10 @@ class HealTest : public ClusterWorld, public testing::TestWithParam<uint64_t> {
     dead_.insert(id);
     kafka_.Fail(id);
     Do(SetNode(id, false));
-    Do(Remove(k8s::kPods, {"ns", PodOf(id)}));  // as its taints have it evicted
+    Do(Remove(k8s::kPods, {"ns", PodOf(id)}));  // The Node's taints evict the Pod.
   }
 
-  // ---- the user
+  // ---- Actions of the user
 
   void Ask(int brokers, Json more = Json::object()) {
     Json spec = std::move(more);
@@ -240,10 +242,11 @@ class HealTest : public ClusterWorld, public testing::TestWithParam<uint64_t> {
   void ExpectNoHarm() { EXPECT_EQ(kafka_.harm(), std::vector<std::string>()); }
 
   KafkaModel kafka_;
-  Ids dead_;                              // Nodes that don't run any more, by their brokers
-  Ids no_room_;                           // no Node where their volumes can be had has room for them
-  Ids sick_;                              // brokers that hang as soon as they have begun
-  std::map<int32_t, std::string> disks_;  // uids of claims
+  Ids dead_;  // The brokers whose Nodes are down.
+  // The brokers that fit on no Node that can attach their volumes.
+  Ids no_room_;
+  Ids sick_;                              // The brokers that hang immediately after they start.
+  std::map<int32_t, std::string> disks_;  // The UID of each broker's claim.
   std::map<std::string, int> damaged_;    // The exit code of the broker, by the uid of its claim.
   bool local_volumes_ = false;
   int64_t starts_ = 0;

@@ -106,7 +106,7 @@ bool KafkaModel::InSync(int32_t id, const Partition& partition) const {
   if (HasAll(id, partition)) return true;
   const Broker& broker = brokers_.at(id);
   if (!broker.runs || executor_.clock().Now() < broker.full_at || Has(partition.adding, id)) return false;
-  // Nothing came while nobody was there.
+  // If all replicas were down, no records were written that this one could have missed.
   return std::none_of(partition.replicas.begin(), partition.replicas.end(),
                       [&](int32_t other) { return HasAll(other, partition); });
 }
@@ -141,7 +141,7 @@ void KafkaModel::CreateTopic(const std::string& name, int32_t partitions, int32_
 }
 
 void KafkaModel::DeleteTopic(const std::string& name) {
-  moves_.clear();  // of others they begin anew: nobody counts them here
+  moves_.clear();  // For simplicity, the reassignments of all other topics are dropped too.
   for (Partition& partition : partitions_) {
     partition.adding.clear();
     partition.removing.clear();
@@ -264,7 +264,8 @@ reconcile::QuorumPlace KafkaModel::Quorum() const {
   }
   for (const auto& [id, directory] : voters_) {
     const Broker& voter = brokers_.at(id);
-    // Of who went before it led, which is the first that votes, a leader knows nothing.
+    // The leader is the first running voter. It knows nothing of voters that stopped before it became the
+    // leader.
     const bool known =
         NodeId(id) > quorum.leader && brokers_.at(quorum.leader.value()).began_at < voter.ended_at;
     const int64_t gone_ms = known ? absl::ToInt64Milliseconds(now - voter.ended_at) : -1;
@@ -382,7 +383,7 @@ Status KafkaModel::Do(const reconcile::AlterConfigs& action) {
 Status KafkaModel::Do(const reconcile::AddVoter& action) {
   const int32_t id = action.id.value();
   if (voters_.contains(id)) return MakeStatus(StatusCode::kAlreadyExists, "DUPLICATE_VOTER");
-  // The leader knows that disk, and finds the node alive: it believes that both belong together.
+  // A real leader knows the old directory ID and finds the node alive, so it would accept this mismatch.
   if (brokers_[id].runs && removed_.contains(id) && removed_.at(id) == action.directory &&
       DirectoryOf(id) != action.directory) {
     harm_.push_back(fmt::format("a disk that is gone becomes voter {}", id));

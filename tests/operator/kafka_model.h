@@ -1,6 +1,7 @@
-// A Kafka cluster as far as the operator sees and moves it: brokers that come and go with their Pods, a
-// metadata quorum, replicas that take their time to move. It refuses what a real one refuses, and notes what
-// would have lost data. Virtual time; one executor.
+// KafkaModel simulates the parts of a Kafka cluster that the operator observes and controls: brokers that
+// start and stop with their Pods, the metadata quorum, and reassignments that take time. It rejects the
+// requests that a real cluster rejects, and records every action that would have lost data or availability.
+// It must be used on one executor in simulated time.
 #pragma once
 
 #include <map>
@@ -22,47 +23,52 @@ class KafkaModel : public reconcile::KafkaControl {
   struct Roles {
     bool broker = true, controller = true;
   };
-  // A node's process runs. `first_voters`: those that it formats itself with, if it isn't formatted.
+  // Starts the process of node `id`. If its disk is empty, it formats the disk with `first_voters` as the
+  // initial voters.
   void Start(int32_t id, const std::set<int32_t>& first_voters, Roles roles);
   void Start(int32_t id, const std::set<int32_t>& first_voters) { Start(id, first_voters, Roles()); }
-  // It was told to stop, and its leaders have moved. It has to catch up when it comes back.
+  // Shuts the node down cleanly. The node has to catch up after its next start.
   void End(int32_t id);
-  // It hangs, died or is cut off, and nobody meant it to.
+  // Makes the node fail unexpectedly, as in a hang, a crash or a network partition.
   void Fail(int32_t id);
-  // Whether clients are to be served, as they are at first: harm is done then by whoever stops a node that a
-  // partition's min.insync.replicas or the quorum's majority needs, unless no order of restarts spares it.
+  // Sets whether the cluster must stay available, which is the default. If so, End() records a violation when
+  // min.insync.replicas or the quorum's majority needs the node, unless no order of restarts could avoid
+  // that.
   void MustServe(bool must) { must_serve_ = must; }
-  // Its disk is gone.
+  // Erases the node's disk, and records a violation if the node still has replicas.
   void Wipe(int32_t id);
-  // The same, and others have what was on it: it gets that from them again, which takes some seconds.
+  // Stops the node and replaces its disk. After its next start, the node needs a few seconds to copy its
+  // replicas again. Records a violation if a partition has no other in-sync replica.
   void ReplaceDisk(int32_t id);
 
-  // Placed on brokers that aren't cordoned.
+  // Creates a topic on the running brokers that are not cordoned.
   void CreateTopic(const std::string& name, int32_t partitions, int32_t replicas, int32_t min_in_sync = 1);
   void DeleteTopic(const std::string& name);
 
-  // What its brokers serve, and what is in force at first.
+  // Sets the finalized `level` of `feature`, and the highest level that the brokers support.
   void Serve(const std::string& feature, int16_t level, int16_t max) { features_[feature] = {level, max}; }
   const reconcile::Features& features() const { return features_; }
 
-  // That a step fails without being done, and that it is done and fails.
+  // Sets the probabilities that an action fails before and after it takes effect.
   void SetFaults(double before, double after) {
     fails_before_ = before;
     fails_after_ = after;
   }
 
-  // What the canary finds from now on, in place of its record; "": all is well again.
+  // Makes the canary probe fail with this message. An empty string makes it succeed again.
   void Refuse(std::string canary_trouble) { canary_trouble_ = std::move(canary_trouble); }
 
   std::set<int32_t> voters() const;
   std::set<int32_t> registered() const;
   std::set<int32_t> running() const;
-  std::set<int32_t> controllers() const;  // that run in that role, with another one or not
-  const std::set<int32_t>& permitted() const { return permitted_; }  // whose restarts were asked for
+  std::set<int32_t> controllers() const;  // Returns the running nodes that have the controller role.
+  // Returns the nodes that have been granted a restart permit.
+  const std::set<int32_t>& permitted() const { return permitted_; }
   bool moving() const { return !moves_.empty(); }
   bool throttled() const { return !throttled_topics_.empty(); }
-  std::vector<int32_t> ReplicasOf(const std::string& topic) const;  // of all partitions together, sorted
-  // What must never happen: a sentence each.
+  // Returns the replicas of all partitions of `topic`, sorted by broker ID.
+  std::vector<int32_t> ReplicasOf(const std::string& topic) const;
+  // Returns a description of each violation. A correct operator causes none.
   const std::vector<std::string>& harm() const { return harm_; }
 
   env::Task<StatusOr<reconcile::Topology>> Observe(std::string bootstrap) override;
@@ -78,10 +84,10 @@ class KafkaModel : public reconcile::KafkaControl {
     bool controller = true;
     uint64_t disk = 0;
     bool to_be_filled = false;
-    env::MonotonicTime full_at;       // what it held is in sync again
-    env::MonotonicTime caught_up_at;  // with what came while it was away
+    env::MonotonicTime full_at;       // The time at which a replaced disk has all its replicas again.
+    env::MonotonicTime caught_up_at;  // The time at which the broker has caught up after a restart.
     env::MonotonicTime began_at, ended_at;
-    int64_t permit_until_ms = 0;  // it may be stopped any moment
+    int64_t permit_until_ms = 0;  // The expiry time of the broker's restart permit.
   };
   struct Partition {
     std::string topic;
@@ -94,15 +100,16 @@ class KafkaModel : public reconcile::KafkaControl {
     env::MonotonicTime done;
   };
 
-  // It runs as the voter that it is.
+  // Returns whether node `id` is running as a controller with this directory ID.
   bool Votes(int32_t id, DirectoryId directory) const;
-  // A majority of the voters runs.
+  // Returns whether a majority of the voters is running.
   bool Agrees() const;
   bool Holds(int32_t id) const;
   bool HasAll(int32_t id, const Partition& partition) const;
   bool InSync(int32_t id, const Partition& partition) const;
-  // What misses a node that stops now; "": nothing. `permits`: as the active controller judges one
-  // (broker/controller/restart_permits.h), for whom others that have one are away already.
+  // Describes the partition or quorum that needs node `id`, or returns an empty string if it can stop. If
+  // `permits` is true, other permit holders count as down, as on the active controller
+  // (broker/controller/restart_permits.h).
   std::string WhoNeeds(int32_t id, bool permits) const;
   reconcile::QuorumPlace Quorum() const;
   void Settle();
@@ -119,12 +126,13 @@ class KafkaModel : public reconcile::KafkaControl {
   env::Random& random_;
   std::map<int32_t, Broker> brokers_;
   std::map<int32_t, DirectoryId> voters_;
-  std::map<int32_t, std::string> cordons_;  // the configuration, which outlives registrations
-  std::map<int32_t, DirectoryId> removed_;  // voters that went: the leader goes on to tell of them
+  std::map<int32_t, std::string> cordons_;  // The cordon settings, which outlive the registrations.
+  // The removed voters, which the leader still reports as observers.
+  std::map<int32_t, DirectoryId> removed_;
   std::vector<Partition> partitions_;
   std::vector<Move> moves_;
   std::set<int32_t> permitted_;
-  std::map<std::string, std::string> defaults_;  // dynamic ones of all brokers
+  std::map<std::string, std::string> defaults_;  // The cluster-wide dynamic configuration.
   std::map<std::string, std::string> throttled_topics_;
   std::string canary_trouble_;
   bool must_serve_ = true;

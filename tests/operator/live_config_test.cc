@@ -1,4 +1,4 @@
-// The operator's list of settings that brokers take while they run, held against the broker's own.
+// Compares the operator's list of settings that can change without a restart with the broker's own table.
 #include "operator/resources/live_config.h"
 
 #include <gtest/gtest.h>
@@ -12,13 +12,13 @@
 namespace dohle {
 namespace {
 
-// Set by the cluster for itself, while replicas are moved.
+// Throttles are excluded, because they are managed automatically while replicas are moved.
 bool IsThrottle(std::string_view key) {
   return key.ends_with("replication.throttled.rate") ||
          key == "replica.alter.log.dirs.io.max.bytes.per.second";
 }
 
-TEST(LiveConfigTest, TheKeysAreTheBrokers) {
+TEST(LiveConfigTest, MatchesDynamicBrokerKeys) {
   std::vector<std::string> expected;
   for (const server::ConfigKey& key : server::KeysOf(server::ConfigResource::kBroker)) {
     const bool live =

@@ -1,4 +1,4 @@
-// The operator as a whole, over an API server in memory that takes its time: how it stops.
+// Tests the shutdown of the whole operator against a slow in-memory API server.
 
 #include "operator/operator.h"
 
@@ -32,8 +32,8 @@ class OperatorStopTest : public ApiWorld, public testing::TestWithParam<uint64_t
   std::unique_ptr<Operator> operator_;
 };
 
-// main() ends the API's client then: what isn't done by that time isn't done.
-TEST_P(OperatorStopTest, WhoHasStoppedHasGivenTheLeaseBack) {
+// main() destroys the API client after Stop(), so the lease must have been released by then.
+TEST_P(OperatorStopTest, StopReleasesLeaseBeforeReturning) {
   Operator::Options options;
   options.identity = "a";
   options.lease = k8s::ObjectName{"ns", "dohle-operator"};

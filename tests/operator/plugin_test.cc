@@ -56,7 +56,7 @@ TEST_F(PluginTest, FencesAndUnfences) {
   EXPECT_EQ(Annotation("dohle.dev/fence"), "");
 }
 
-TEST_F(PluginTest, TellsTheOperator) {
+TEST_F(PluginTest, SetsAnnotationsAndShowsStatus) {
   Run({"roll", "main"});
   EXPECT_EQ(Annotation("dohle.dev/roll"), "2027-01-15T08:00:00Z");
   Run({"approve", "main", "3f"});
@@ -65,7 +65,7 @@ TEST_F(PluginTest, TellsTheOperator) {
   EXPECT_THAT(Run({"plan", "nobody"}), HasSubstr("there is no Cluster nobody in the namespace kafka"));
 }
 
-TEST_F(PluginTest, ReportsWhatBelongsToIt) {
+TEST_F(PluginTest, ReportContainsOnlyObjectsOfCluster) {
   const std::string report = Run({"report", "main"});
   EXPECT_THAT(report, HasSubstr("orders"));
   EXPECT_THAT(report, HasSubstr("main-config"));
@@ -73,7 +73,7 @@ TEST_F(PluginTest, ReportsWhatBelongsToIt) {
   EXPECT_THAT(report, Not(HasSubstr("foreign")));
 }
 
-TEST(PluginLogsTest, AreKubectls) {
+TEST(PluginLogsTest, BuildsKubectlArguments) {
   const auto all = ParsePluginCommand(std::vector<const char*>{"logs", "main", "-f", "--context", "c"});
   EXPECT_THAT(LogsArguments(*all, "ns"),
               ElementsAre("logs", "--namespace", "ns", "--container", "broker", "--context", "c", "--follow",

@@ -1,6 +1,6 @@
-// Brokers that are restarted for another configuration, with an API server and a Kafka cluster that misbehave
-// and an operator that is restarted at any moment: no partition ever has fewer replicas in sync than its
-// topic asks for, and what goes wrong stops it.
+// Tests rolling restarts after configuration changes, with a faulty API server, a faulty Kafka cluster and
+// operator restarts at random times. No partition may fall below min.insync.replicas, and a failure must halt
+// the rolling restart.
 
 #include <gtest/gtest.h>
 
@@ -21,7 +21,7 @@ class RollTest : public ScaleWorld, public testing::TestWithParam<uint64_t> {
  protected:
   RollTest() : ScaleWorld(GetParam()) {}
 
-  // None of the brokers takes another number of requests while it runs.
+  // Returns a spec that sets queued.max.requests, which a broker applies only after a restart.
   static Json With(int requests, const char* at_once) {
     return {{"config", {{"queued.max.requests", std::to_string(requests)}}},
             {"roll", {{"maxUnavailable", at_once}}}};
@@ -44,7 +44,7 @@ class RollTest : public ScaleWorld, public testing::TestWithParam<uint64_t> {
   }
 };
 
-TEST_P(RollTest, TheCanaryStopsIt) {
+TEST_P(RollTest, FailingCanaryHaltsRollingRestart) {
   const Ids all = {0, 1, 2, 3, 4, 5, 6, 7, 8};
   StartOperator();
   Ask(9, With(400, "1"));
@@ -76,7 +76,7 @@ TEST_P(RollTest, TheCanaryStopsIt) {
   ExpectNoHarm();
 }
 
-TEST_P(RollTest, ThroughFaultsAndRestartsOfTheOperatorNothingLacksReplicas) {
+TEST_P(RollTest, KeepsMinInSyncReplicasDespiteFaultsAndOperatorRestarts) {
   const Ids all = {0, 1, 2, 3, 4, 5};
   env::Random& random = node_.env().random;
   StartOperator();
@@ -84,10 +84,10 @@ TEST_P(RollTest, ThroughFaultsAndRestartsOfTheOperatorNothingLacksReplicas) {
   ASSERT_TRUE(Ready(all));
   kafka_.CreateTopic("strict", 12, 3, 2);
   kafka_.CreateTopic("pairs", 6, 2, 1);
-  kafka_.CreateTopic("single", 2, 1);  // whose brokers go alone
+  kafka_.CreateTopic("single", 2, 1);  // Its brokers must restart alone.
   Faults(true);
   for (int round = 0; round < Scaled(3, 8); ++round) {
-    // Whatever is under way is changed half-way, with or without the same operator.
+    // Each change interrupts the previous rolling restart, and the operator is sometimes restarted too.
     const char* const widths[] = {"1", "33%", "100%"};
     Ask(6, With(401 + round, widths[random.Below(3)]));
     world_.RunFor(absl::Milliseconds(static_cast<int64_t>(random.Below(40'000))));

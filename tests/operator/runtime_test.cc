@@ -1,4 +1,4 @@
-// Informers and leader election against an API server in memory, over a client that misbehaves.
+// Tests informers and leader election against an in-memory API server, through a client that injects faults.
 
 #include <gtest/gtest.h>
 
@@ -35,7 +35,7 @@ class RuntimeTest : public ApiWorld, public testing::TestWithParam<uint64_t> {
   RuntimeTest() : ApiWorld(GetParam()) {}
   ~RuntimeTest() override { Crash(); }
 
-  // What somebody else does to the objects: makes, changes, deletes, for a while.
+  // Randomly creates, changes and deletes objects, as another client would.
   env::Task<void> Stir(int turns) {
     for (int i = 0; i < turns; ++i) {
       const k8s::ObjectName name{"ns", "map-" + std::to_string(world_.random().Below(20))};
@@ -63,11 +63,11 @@ class RuntimeTest : public ApiWorld, public testing::TestWithParam<uint64_t> {
   bool stirred_ = false;
 };
 
-TEST_P(RuntimeTest, AnInformerEndsWithWhatThereIsWhateverHappensOnTheWay) {
+TEST_P(RuntimeTest, InformerConvergesDespiteFaults) {
   runtime::Reflector::Scope scope;
   scope.resource = k8s::kConfigMaps;
   runtime::Informer<ConfigMap> informer(*faulty_, node_.env().random, scope, &ReadConfigMap);
-  std::map<std::string, std::string> told;  // what the handlers make of it
+  std::map<std::string, std::string> told;  // The state that the handlers have observed.
   informer.AddHandler([&](const auto& before, const auto& after) {
     if (after == nullptr) {
       EXPECT_EQ(told.erase(before->meta.name.name), 1U);
@@ -93,8 +93,8 @@ TEST_P(RuntimeTest, AnInformerEndsWithWhatThereIsWhateverHappensOnTheWay) {
   EXPECT_EQ(stored, expected);
 }
 
-TEST_P(RuntimeTest, ThereIsAtMostOneLeaderAndSoonOneAgain) {
-  // Each writes through a client of its own, so that one can be cut off.
+TEST_P(RuntimeTest, ElectsAtMostOneLeaderAndFailsOverQuickly) {
+  // Each candidate has its own client, so that one of them can be cut off.
   FaultyClient cut(*store_, node_.env().random);
   FaultyClient steady(*store_, node_.env().random);
   const k8s::ObjectName lease{"ns", "dohle-operator"};
@@ -116,7 +116,7 @@ TEST_P(RuntimeTest, ThereIsAtMostOneLeaderAndSoonOneAgain) {
   };
   EXPECT_FALSE(watch(absl::Minutes(1), [&] { return b.Leads(); }));
   EXPECT_TRUE(a.Leads());
-  // Lost answers and conflicts don't make a second one.
+  // Lost responses and conflicts do not lead to a second leader.
   cut.Set({.before = 0.2, .after = 0.2, .conflict = 0.1, .most_delay = absl::Milliseconds(200)});
   watch(absl::Minutes(2), [] { return false; });
   cut.Set({.before = 1});
@@ -124,13 +124,13 @@ TEST_P(RuntimeTest, ThereIsAtMostOneLeaderAndSoonOneAgain) {
   EXPECT_FALSE(a.Leads());
   cut.Set({});
   EXPECT_FALSE(watch(absl::Seconds(30), [&] { return a.Leads(); }));
-  // Who stops gives the lease back at once.
+  // A candidate that stops releases the lease immediately.
   stop_b.Stop();
   EXPECT_TRUE(watch(absl::Seconds(2), [&] { return a.Leads(); }));
 }
 
-// One of several API servers dies behind a connection that is kept: a single request is lost in it.
-TEST_P(RuntimeTest, AnUnansweredRequestCostsNoLeadership) {
+// A single request is lost, as when one of several API servers dies behind a persistent connection.
+TEST_P(RuntimeTest, KeepsLeadershipWhenOneRequestIsLost) {
   const k8s::ObjectName lease{"ns", "dohle-operator"};
   runtime::LeaderElection leader(*faulty_, node_.env().clock, node_.env().random, lease, "a", {}, {});
   Do(leader.Run(stop_));
@@ -138,7 +138,7 @@ TEST_P(RuntimeTest, AnUnansweredRequestCostsNoLeadership) {
   for (int i = 0; i < 10; ++i) {
     ASSERT_TRUE(leader.Leads());
     faulty_->Set({.silent = 1});
-    // Longer than from one renewal to the next, shorter than a request is waited for.
+    // This is longer than the renewal interval and shorter than the request timeout.
     world_.RunFor(absl::Milliseconds(650));
     faulty_->Set({});
     const env::MonotonicTime end = world_.now() + absl::Seconds(5);

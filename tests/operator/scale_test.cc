@@ -1,5 +1,5 @@
-// Clusters that grow and shrink, with an API server and a Kafka cluster that misbehave and an operator that
-// is restarted at any moment: they always become what was asked last, and nothing is ever lost on the way.
+// Tests scaling out and in, with a faulty API server, a faulty Kafka cluster and operator restarts at random
+// times. The cluster must always converge to the latest spec without losing data.
 
 #include <gtest/gtest.h>
 
@@ -17,7 +17,7 @@ class ScaleTest : public ScaleWorld, public testing::TestWithParam<uint64_t> {
   ScaleTest() : ScaleWorld(GetParam()) {}
 };
 
-TEST_P(ScaleTest, OutAndInAgain) {
+TEST_P(ScaleTest, ScalesOutAndIn) {
   StartOperator();
   Ask(1);
   ASSERT_TRUE(Ready({0}));
@@ -36,7 +36,7 @@ TEST_P(ScaleTest, OutAndInAgain) {
   EXPECT_EQ(
       Get(k8s::kPersistentVolumeClaims, "data-quickstart-4")["metadata"]["annotations"]["dohle.dev/removal"],
       "done");
-  // Refused, and nothing has moved.
+  // The scale-in is refused, and no replica is moved.
   Ask(1);
   ASSERT_TRUE(Becomes("Degraded", {0, 1, 2}));
   EXPECT_NE(k8s::WriteJson(Cluster()["status"]).find("topic t has 3 replicas"), std::string::npos);
@@ -44,7 +44,7 @@ TEST_P(ScaleTest, OutAndInAgain) {
   ASSERT_TRUE(Ready({0}));
   EXPECT_EQ(kafka_.voters(), (Ids{0}));
   EXPECT_EQ(kafka_.registered(), (Ids{0}));
-  // The claims that were kept are taken up again.
+  // The retained claims are reused.
   Ask(3);
   ASSERT_TRUE(Ready({0, 1, 2}));
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
@@ -75,7 +75,7 @@ TEST_P(ScaleTest, ThroughFaultsAndRestartsFromEverywhere) {
   Ask(asked);
   Ids all;
   for (int round = 0; round < 8; ++round) {
-    // Whatever is under way is changed half-way, with or without the same operator.
+    // Each change interrupts the previous one, and the operator is sometimes restarted too.
     asked = 1 + static_cast<int>(node_.env().random.Below(7));
     Ask(asked);
     world_.RunFor(absl::Milliseconds(static_cast<int64_t>(node_.env().random.Below(20'000))));
@@ -98,7 +98,7 @@ TEST_P(ScaleTest, ThroughFaultsAndRestartsFromEverywhere) {
   EXPECT_EQ(faulty_->writes(), writes) << "nothing changes, yet something is written";
 }
 
-TEST_P(ScaleTest, TheBrokersThatAreNamedGo) {
+TEST_P(ScaleTest, RemovesBrokersNamedInAnnotation) {
   StartOperator();
   Ask(4);
   ASSERT_TRUE(Ready({0, 1, 2, 3}));
@@ -109,7 +109,7 @@ TEST_P(ScaleTest, TheBrokersThatAreNamedGo) {
   ExpectNoHarm();
 }
 
-TEST_P(ScaleTest, ClaimsGoIfThePolicySaysSo) {
+TEST_P(ScaleTest, DeletesClaimsWithDeletePolicy) {
   StartOperator();
   const Json policy = {{"storage", {{"scaleDownPolicy", "Delete"}}}};
   Ask(3, policy);
@@ -126,7 +126,7 @@ Json Storage(const char* storage_class, const char* size) {
       {"storage", {{"volumes", {{{"name", "data"}, {"size", size}, {"storageClassName", storage_class}}}}}}};
 }
 
-TEST_P(ScaleTest, VolumesAreMadeAnewOneBrokerAtATime) {
+TEST_P(ScaleTest, ReplacesVolumesOneBrokerAtATime) {
   StartOperator();
   Ask(3, Storage("slow", "20Gi"));
   ASSERT_TRUE(Ready({0, 1, 2}));
@@ -152,13 +152,13 @@ TEST_P(ScaleTest, VolumesAreMadeAnewOneBrokerAtATime) {
   ASSERT_TRUE(Ready({0, 1, 2}));
   EXPECT_EQ(fewest, 2U);
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
-  world_.RunFor(absl::Minutes(2));  // replicas are spread again meanwhile
+  world_.RunFor(absl::Minutes(2));  // The replicas are rebalanced during this time.
   EXPECT_EQ(kafka_.ReplicasOf("spread").size(), 18U);
   EXPECT_EQ(kafka_.ReplicasOf("single").size(), 6U);
   ExpectNoHarm();
 }
 
-TEST_P(ScaleTest, VolumesAreMadeAnewThroughFaultsAndChangesOfMind) {
+TEST_P(ScaleTest, ReplacesVolumesDespiteFaultsAndSpecChanges) {
   Faults(true);
   StartOperator();
   Ask(3, Storage("slow", "20Gi"));
@@ -179,14 +179,15 @@ TEST_P(ScaleTest, VolumesAreMadeAnewThroughFaultsAndChangesOfMind) {
     const Json claim = Get(k8s::kPersistentVolumeClaims, std::string("data-quickstart-") + id);
     EXPECT_EQ(k8s::FindString(claim, "spec.storageClassName"), "fast");
   }
-  world_.RunFor(absl::Seconds(30));  // who came last votes once it has caught up
+  world_.RunFor(absl::Seconds(30));  // The last broker becomes a voter once it has caught up.
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
   EXPECT_EQ(kafka_.ReplicasOf("spread").size(), 18U);
   ExpectNoHarm();
 }
 
-// A scale-in that is refused, with other volumes asked for: nobody is forgotten while its claims are away.
-TEST_P(ScaleTest, VolumesAreMadeAnewThoughFewerBrokersAreAskedFor) {
+// The spec requests new volumes and a scale-in that is refused. The operator must not lose track of a broker
+// while its claims are being replaced.
+TEST_P(ScaleTest, ReplacesVolumesWhileScaleInIsRefused) {
   StartOperator();
   Ask(3, Storage("slow", "20Gi"));
   ASSERT_TRUE(Ready({0, 1, 2}));
@@ -201,8 +202,8 @@ TEST_P(ScaleTest, VolumesAreMadeAnewThoughFewerBrokersAreAskedFor) {
   ExpectNoHarm();
 }
 
-// A quota is used up: the others go on, and their volumes grow.
-TEST_P(ScaleTest, ARefusedFurtherBrokerHoldsNothingElseUp) {
+// A quota rejects the new broker's Pod. The volumes of the existing brokers must still be expanded.
+TEST_P(ScaleTest, RejectedNewBrokerDoesNotBlockOtherChanges) {
   StartOperator();
   Ask(3, Storage("slow", "10Gi"));
   ASSERT_TRUE(Ready({0, 1, 2}));
@@ -218,7 +219,7 @@ TEST_P(ScaleTest, ARefusedFurtherBrokerHoldsNothingElseUp) {
   EXPECT_NE(text.find("exceeded quota"), std::string::npos) << text;
 }
 
-TEST_P(ScaleTest, SleepsAndWakesWhole) {
+TEST_P(ScaleTest, HibernatesAndResumes) {
   StartOperator();
   Ask(3);
   ASSERT_TRUE(Ready({0, 1, 2}));
@@ -248,8 +249,9 @@ TEST_P(ScaleTest, FencedBrokersStayStopped) {
   ExpectNoHarm();
 }
 
-// Also where it was the active controller: the next one has never heard of it.
-TEST_P(ScaleTest, AVoterThatStaysAwayIsReplacedByASpareBroker) {
+// The lost voter may have been the active controller, in which case its successor has never had contact with
+// it.
+TEST_P(ScaleTest, ReplacesUnavailableVoterWithSpareBroker) {
   StartOperator();
   Ask(4);
   ASSERT_TRUE(Ready({0, 1, 2, 3}));
@@ -269,7 +271,7 @@ TEST_P(ScaleTest, AVoterThatStaysAwayIsReplacedByASpareBroker) {
   ExpectNoHarm();
 }
 
-// It comes back as another voter, never as the one that has forgotten what it voted for.
+// A voter that has lost its disk has lost its votes too, so it must rejoin with a new directory ID.
 TEST_P(ScaleTest, ALostClaimIsAnotherVoter) {
   StartOperator();
   Ask(3);

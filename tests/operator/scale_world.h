@@ -1,4 +1,5 @@
-// A Cluster whose brokers and controllers are those of a KafkaModel, for tests of what changes its nodes.
+// The base fixture for tests that add, remove or restart the nodes of a Cluster. The Pods start and stop the
+// nodes of a KafkaModel.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -18,7 +19,8 @@ namespace dohle::tests {
 using k8s::Json;
 using Ids = std::set<int32_t>;
 
-// What a Pod's arguments say of the first voters: "0@host:9093:directory,...".
+// Returns the IDs of the initial voters in a Pod's arguments, which have the form
+// "0@host:9093:directory,...".
 inline Ids FirstVoters(const Json& pod) {
   Ids ids;
   const Json& arguments = pod["spec"]["containers"][0]["args"];
@@ -33,14 +35,14 @@ inline Ids FirstVoters(const Json& pod) {
   return ids;
 }
 
-// What they say of process.roles; both, if nothing.
+// Returns the process.roles in a Pod's arguments. Without that argument, the node has both roles.
 inline KafkaModel::Roles RolesOf(const Json& pod) {
   const std::string arguments = k8s::WriteJson(pod["spec"]["containers"][0]["args"]);
   return {.broker = arguments.find("process.roles=controller") == std::string::npos,
           .controller = arguments.find("process.roles=broker\"") == std::string::npos};
 }
 
-// Of brokers and dedicated controllers. A base of fixtures.
+// Runs the Pods of both brokers and dedicated controllers.
 class ScaleWorld : public ClusterWorld {
  protected:
   explicit ScaleWorld(uint64_t seed) : ClusterWorld(seed), kafka_(executor_, node_.env().random) {
@@ -79,7 +81,8 @@ class ScaleWorld : public ClusterWorld {
     world_.RunFor(absl::Milliseconds(1));
   }
 
-  // As asked, and at rest; `phase` for what was asked last.
+  // Runs until exactly the nodes `running` are up and the latest generation of the Cluster has `phase`. Fails
+  // the test and returns false if that takes longer than `within`.
   bool Becomes(const std::string& phase, const std::set<int32_t>& running,
                absl::Duration within = absl::Minutes(5)) {
     const env::MonotonicTime end = world_.now() + within;
@@ -111,7 +114,7 @@ class ScaleWorld : public ClusterWorld {
   void ExpectNoHarm() { EXPECT_EQ(kafka_.harm(), std::vector<std::string>()); }
 
   KafkaModel kafka_;
-  std::map<int32_t, std::string> disks_;  // the uid of the claim, by node
+  std::map<int32_t, std::string> disks_;  // The UID of each node's claim.
 };
 
 }  // namespace dohle::tests
