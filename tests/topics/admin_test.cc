@@ -1,4 +1,4 @@
-// lib/kafka/client's Admin against a real broker.
+// Tests kafka::client::Admin against a real broker.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -27,7 +27,7 @@ class AdminTest : public testing::Test {
   TopicsWorld world_{1};
 };
 
-TEST_F(AdminTest, TopicsComeGrowAndGo) {
+TEST_F(AdminTest, CreatesGrowsAndDeletesTopics) {
   const TopicId id = Make("orders", 3);
   std::vector<std::string> names = {"orders", "absent", "no/name"};
   auto described = world_.Do(admin().DescribeTopics(names));
@@ -57,7 +57,7 @@ TEST_F(AdminTest, TopicsComeGrowAndGo) {
   EXPECT_TRUE(world_.Topics()->empty());
 }
 
-TEST_F(AdminTest, ConfigsAreSetUnsetAndShown) {
+TEST_F(AdminTest, SetsDeletesAndDescribesConfigs) {
   Make("orders", 1, {{"retention.ms", "1000"}, {"cleanup.policy", "compact"}});
   std::vector<kafka::client::TopicConfigChange> changes(2);
   changes[0] = {"orders",
@@ -76,7 +76,7 @@ TEST_F(AdminTest, ConfigsAreSetUnsetAndShown) {
   EXPECT_EQ(KafkaError(refused[0]), ErrorCode::kInvalidConfig);
 }
 
-TEST_F(AdminTest, ACreationThatIsRefusedSaysWhyInKafkasWords) {
+TEST_F(AdminTest, FailedCreationReturnsKafkaError) {
   std::vector<kafka::client::NewTopic> topics;
   topics.push_back({"a", 1, 3, {}});
   topics.push_back({"b", 1, 1, {{"no.such.key", "1"}}});
@@ -89,7 +89,7 @@ TEST_F(AdminTest, ACreationThatIsRefusedSaysWhyInKafkasWords) {
   EXPECT_EQ(again[2].status().code(), StatusCode::kAlreadyExists);
 }
 
-TEST_F(AdminTest, OffsetsSizesAndGroupsAreShown) {
+TEST_F(AdminTest, DescribesOffsetsLogDirsAndGroups) {
   Make("orders", 2);
   std::vector<kafka::client::LeaderOfPartition> partitions = {
       {"orders", 0, NodeId(1)}, {"orders", 1, NodeId(1)}, {"orders", 7, NodeId(1)}, {"orders", 1, kNoNode}};
@@ -108,7 +108,7 @@ TEST_F(AdminTest, OffsetsSizesAndGroupsAreShown) {
   const auto groups = world_.Do(admin().ListGroups());
   EXPECT_TRUE(groups.status.ok()) << groups.status;
   EXPECT_TRUE(groups.groups.empty());
-  // The first look at a coordinator makes the topic that its groups are kept in.
+  // The first coordinator lookup creates __consumer_offsets, so the request has to be retried.
   std::vector<std::string> ids = {"nobody"};
   std::vector<StatusOr<std::vector<kafka::client::CommittedOffset>>> offsets;
   EXPECT_TRUE(world_.RunUntil(
@@ -123,7 +123,7 @@ TEST_F(AdminTest, OffsetsSizesAndGroupsAreShown) {
   EXPECT_TRUE(!described[0].ok() || described[0]->state == "Dead") << described[0].status();
 }
 
-TEST_F(AdminTest, ABrokerThatComesBackIsFoundAgain) {
+TEST_F(AdminTest, ReconnectsAfterBrokerRestart) {
   Make("orders", 1);
   world_.CrashBroker(absl::Seconds(3));
   world_.RunFor(absl::Seconds(6));

@@ -1,4 +1,4 @@
-// The controller of Topics with what is measured of their clusters, against a real broker.
+// Tests the Topic controller and the measurement of its Kafka clusters against a real broker.
 #include "operator/reconcile/topic_controller.h"
 
 #include <gmock/gmock.h>
@@ -67,7 +67,7 @@ class TopicControllerTest : public testing::Test {
   Measurements measurements_;
 };
 
-TEST_F(TopicControllerTest, AGroupEndsAWhileAfterItsLastTopic) {
+TEST_F(TopicControllerTest, DropsGroupSomeTimeAfterItsLastTopic) {
   world_.Apply("orders", 1);
   ASSERT_TRUE(ReadySoon("orders"));
   EXPECT_EQ(controller_.groups().size(), 1u);

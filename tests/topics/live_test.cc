@@ -1,5 +1,5 @@
-// The Admin against a cluster that is running: DOHLE_TEST_BOOTSTRAP=host:port names it, of whichever make
-// (Apache Kafka 4.3.1, Dohle). Without it nothing is tested.
+// Tests kafka::client::Admin against a running cluster of Apache Kafka 4.3.1 or Dohle. Set
+// DOHLE_TEST_BOOTSTRAP=host:port to select the cluster. Without it, the test is skipped.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -53,7 +53,7 @@ TEST(LiveTest, TopicsConfigsOffsetsAndGroups) {
       {name, {{"retention.ms", std::nullopt}, {"segment.ms", "5000"}}}};
   EXPECT_TRUE(run(admin.AlterTopicConfigs(changes))[0].ok());
   std::vector<std::string> names = {name};
-  // A broker hears of what the controller did a moment later.
+  // A broker applies the controller's changes with a short delay.
   const kafka::client::TopicConfigs expected = {{"segment.ms", "5000"}};
   auto configs = run(admin.DescribeTopicConfigs(names));
   auto described = run(admin.DescribeTopics(names));

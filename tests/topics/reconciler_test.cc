@@ -1,6 +1,5 @@
-// The reconciler of topics against a real broker and a real API store, with faults at every call. What it
-// must hold: whatever happens on the way, in the end the topics are as the Topics ask for, and nothing was
-// done or told twice.
+// Tests the Topic reconciler against a real broker and the in-memory API store, with injected faults. The
+// Kafka topics must always converge to the Topic resources, and no action or event may be repeated.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -38,7 +37,7 @@ class ReconcilerTest : public testing::Test {
   TopicsWorld world_{2};
 };
 
-TEST_F(ReconcilerTest, ATopicComesGrowsChangesAndGoes) {
+TEST_F(ReconcilerTest, CreatesGrowsReconfiguresAndDeletesTopic) {
   world_.StartOperator();
   world_.Apply("orders", 2, {{"retention.ms", "1000"}});
   ASSERT_TRUE(ReadySoon("orders", absl::Seconds(2)));
@@ -68,7 +67,7 @@ TEST_F(ReconcilerTest, ATopicComesGrowsChangesAndGoes) {
       "default/orders TopicDeleted: Deleted topic orders.\n");
 }
 
-TEST_F(ReconcilerTest, WhatChangesNothingWritesNothing) {
+TEST_F(ReconcilerTest, WritesNothingWhenNothingChanges) {
   for (int i = 0; i < 20; ++i) world_.Apply(fmt::format("t{}", i), 1);
   world_.StartOperator();
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(ReadySoon(fmt::format("t{}", i)));
@@ -82,7 +81,7 @@ TEST_F(ReconcilerTest, WhatChangesNothingWritesNothing) {
   EXPECT_EQ(world_.events.lines.size(), 20u) << world_.events.Text();
 }
 
-TEST_F(ReconcilerTest, WhatSomebodyElseDidIsMendedAndToldOnce) {
+TEST_F(ReconcilerTest, RepairsExternalChangesAndReportsThemOnce) {
   world_.StartOperator();
   world_.Apply("orders", 2, {{"retention.ms", "1000"}});
   ASSERT_TRUE(ReadySoon("orders"));
@@ -108,7 +107,7 @@ TEST_F(ReconcilerTest, WhatSomebodyElseDidIsMendedAndToldOnce) {
   EXPECT_EQ(world_.events.Count("TopicRecreated"), 1) << world_.events.Text();
 }
 
-TEST_F(ReconcilerTest, WhatStaysStays) {
+TEST_F(ReconcilerTest, RetainPolicyKeepsTopic) {
   world_.StartOperator();
   world_.Apply("orders", 1, {}, "Retain");
   ASSERT_TRUE(ReadySoon("orders"));
@@ -123,7 +122,7 @@ TEST_F(ReconcilerTest, WhatStaysStays) {
   EXPECT_EQ(world_.events.Count("TopicAdopted"), 1) << world_.events.Text();
 }
 
-TEST_F(ReconcilerTest, AClusterThatIsNotThereYet) {
+TEST_F(ReconcilerTest, WaitsForMissingCluster) {
   world_.kafka.state = reconcile::KafkaCluster::State::kNotFound;
   world_.StartOperator();
   world_.Apply("orders", 1);
@@ -138,7 +137,7 @@ TEST_F(ReconcilerTest, AClusterThatIsNotThereYet) {
   EXPECT_TRUE(GoneSoon("orders", absl::Seconds(2))) << "it holds nothing up";
 }
 
-TEST_F(ReconcilerTest, ATopicGoesThoughNobodyAnswers) {
+TEST_F(ReconcilerTest, RemovesFinalizerWhenBrokersAreUnreachable) {
   world_.StartOperator();
   world_.Apply("orders", 1);
   ASSERT_TRUE(ReadySoon("orders"));
@@ -149,7 +148,7 @@ TEST_F(ReconcilerTest, ATopicGoesThoughNobodyAnswers) {
   EXPECT_EQ(world_.events.Count("TopicLeftBehind"), 1) << world_.events.Text();
 }
 
-TEST_F(ReconcilerTest, ABrokerThatDoesNotAnswerIsToldOf) {
+TEST_F(ReconcilerTest, ReportsUnreachableBroker) {
   world_.StartOperator();
   world_.Apply("orders", 1);
   ASSERT_TRUE(ReadySoon("orders"));
@@ -163,7 +162,7 @@ TEST_F(ReconcilerTest, ABrokerThatDoesNotAnswerIsToldOf) {
   EXPECT_TRUE(ReadySoon("new", absl::Seconds(10)));
 }
 
-TEST_F(ReconcilerTest, KafkasRefusalIsToldInItsWordsAndOver) {
+TEST_F(ReconcilerTest, ReportsKafkaErrorOnceAndRecovers) {
   world_.StartOperator();
   world_.Apply("orders", 1, {{"retention.ms", "-7"}});
   ASSERT_TRUE(ReasonSoon("orders", "KafkaError"));
@@ -176,7 +175,7 @@ TEST_F(ReconcilerTest, KafkasRefusalIsToldInItsWordsAndOver) {
   EXPECT_TRUE(ReadySoon("orders", absl::Seconds(2)));
 }
 
-TEST_F(ReconcilerTest, ARefusedCreationIsTriedLessAndLessOften) {
+TEST_F(ReconcilerTest, RetriesRejectedCreationWithoutRepeatingWrites) {
   world_.StartOperator();
   world_.Apply("orders", 1, {{"retention.ms", "-7"}}, "Delete", 1, "Refuse");
   ASSERT_TRUE(ReasonSoon("orders", "KafkaError"));
@@ -187,7 +186,7 @@ TEST_F(ReconcilerTest, ARefusedCreationIsTriedLessAndLessOften) {
   EXPECT_EQ(world_.events.Count("KafkaError"), 1) << world_.events.Text();
 }
 
-// Patience counts from when somebody tries.
+// The timeout for a deletion starts with the operator's first attempt, not with the deletion timestamp.
 TEST_F(ReconcilerTest, ADeletionWhileNoOperatorRunsIsDoneByTheNext) {
   world_.StartOperator();
   world_.Apply("orders", 1);
@@ -225,8 +224,9 @@ TEST_F(ReconcilerTest, UninstallingReleasesAllTopicsAndDeletesNoData) {
       << "a reinstalled operator adds the finalizer again";
 }
 
-// Neither Kafka nor the API server could be reached: what was to be said of it isn't so any more.
-TEST_F(ReconcilerTest, AnOutageThatCouldNotBeToldIsForgotten) {
+// Neither Kafka nor the API server was reachable. The status that could not be written is obsolete after the
+// outage.
+TEST_F(ReconcilerTest, DiscardsUnreportedOutageAfterRecovery) {
   world_.StartOperator();
   world_.Apply("orders", 1, {{"retention.ms", "1000"}});
   ASSERT_TRUE(ReadySoon("orders"));
@@ -244,7 +244,7 @@ TEST_F(ReconcilerTest, AnOutageThatCouldNotBeToldIsForgotten) {
                                                          << world_.events.Text();
 }
 
-// --- many Topics
+// ---- Many Topics
 
 TEST(ManyTopicsTest, ConvergeFromNothing) {
   const int n = static_cast<int>(NumberFromEnvironment("DOHLE_TOPICS").value_or(Scaled(200, 1000)));
@@ -261,7 +261,7 @@ TEST(ManyTopicsTest, ConvergeFromNothing) {
   for (int i = 0; i < n; ++i) EXPECT_TRUE(world.Ready(fmt::format("t{:05}", i))) << i;
 }
 
-// --- faults
+// ---- Faults
 
 class FaultsTest : public testing::TestWithParam<uint64_t> {};
 
@@ -270,7 +270,7 @@ struct Wish {
   std::string retention_ms;
 };
 
-// A user, a broker that crashes, an API server that fails, reads that are old, an operator that is restarted.
+// Combines random user changes, broker crashes, API server failures, stale reads and operator restarts.
 TEST_P(FaultsTest, ConvergesAndActsOnce) {
   log::SetLevel(log::Level::kError);
   const uint64_t seed = GetParam();
@@ -328,10 +328,11 @@ TEST_P(FaultsTest, ConvergesAndActsOnce) {
     ASSERT_TRUE(configs[0].ok()) << configs[0].status();
     EXPECT_EQ(*configs[0], (kafka::client::TopicConfigs{{"retention.ms", wish.retention_ms}})) << name;
   }
-  // Nobody else was there: nothing was mended, taken over or left behind.
+  // No other client changed the topics, so none may have been repaired, adopted or left behind.
   for (const char* reason : {"TopicRecreated", "TopicReplaced", "TopicAdopted", "ConfigDriftMended",
                              "TopicLeftBehind", "TopicHandedOver"}) {
-    if (restarts && std::string_view(reason) == "TopicAdopted") continue;  // it can't know any more
+    // A restarted operator may not know that it created a topic, and then adopts it.
+    if (restarts && std::string_view(reason) == "TopicAdopted") continue;
     EXPECT_EQ(world.events.Count(reason), 0) << reason << "\n" << world.events.Text();
   }
   for (const auto& [key, times] : world.events.counts) {

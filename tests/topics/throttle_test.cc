@@ -1,6 +1,7 @@
-// Replicas that are copied on a cluster that the operator doesn't run: with a throttle that is there before
-// the first byte goes and is gone after the last, whoever else sets what. Single brokers are so slow here
-// that a copy takes long, but only if its topic is throttled.
+// Tests the replication throttle on a cluster that the operator does not manage. The throttle must be set
+// before the copying starts and removed after it ends, and the settings of other users must be preserved. The
+// tests give individual brokers a very low rate, so that copying is slow if and only if the topic is
+// throttled.
 #include <gtest/gtest.h>
 
 #include "lib/env/posix/test_seed.h"
@@ -28,13 +29,13 @@ class TopicThrottleTest : public testing::Test {
     world_.kafka.foreign = true;
   }
 
-  // A topic with 100 KB and one replica.
+  // Creates a topic with one replica and 100 KB of records.
   void MakeTopic() {
     world_.StartOperator();
     world_.Apply("orders", 1);
     ASSERT_TRUE(world_.RunUntil([this] { return world_.Ready("orders"); }, absl::Seconds(30)));
     const NodeId leader = world_.Topics()->at("orders").partitions[0].leader;
-    // As of now: older ones would be deleted.
+    // The records need current timestamps, or retention would delete them.
     const int64_t now_ms = world_.executor().clock().WallTimeMs();
     for (int i = 0; i < 100; ++i) {
       const std::string value(1000, 'x');
@@ -43,7 +44,7 @@ class TopicThrottleTest : public testing::Test {
       ASSERT_TRUE(offset.ok()) << offset.status();
     }
   }
-  // Of a broker, or of all.
+  // Sets the throttle rates of `broker`, or the cluster-wide defaults if `broker` is empty.
   void SetRates(const std::string& broker, const std::optional<std::string>& rate) {
     std::vector<ConfigChange> changes;
     for (const char* key : {kLeaders, kFollowers})
@@ -81,7 +82,7 @@ class TopicThrottleTest : public testing::Test {
 const Values kThrottledTopic = {{"follower.replication.throttled.replicas", "*"},
                                 {"leader.replication.throttled.replicas", "*"}};
 
-TEST_F(TopicThrottleTest, HoldsFromTheFirstByteToTheLastAndThroughARestart) {
+TEST_F(TopicThrottleTest, AppliesForWholeCopyAndSurvivesOperatorRestart) {
   MakeTopic();
   for (const char* broker : {"1", "2"}) SetRates(broker, "1000");
   world_.Apply("orders", 1, {}, "Delete", 2);
@@ -97,7 +98,7 @@ TEST_F(TopicThrottleTest, HoldsFromTheFirstByteToTheLastAndThroughARestart) {
   EXPECT_EQ(Rates(), kOurs);
   EXPECT_EQ(ConfigOfTopic(), kThrottledTopic);
 
-  // The last byte comes while no operator runs.
+  // The copying finishes while no operator is running.
   world_.StopOperator();
   for (const char* broker : {"1", "2"}) SetRates(broker, std::nullopt);
   for (int i = 0; i < 60 && Copies(); ++i) world_.RunFor(absl::Seconds(1));
@@ -110,7 +111,7 @@ TEST_F(TopicThrottleTest, HoldsFromTheFirstByteToTheLastAndThroughARestart) {
   EXPECT_EQ(ConfigOfTopic(), Values());
 }
 
-TEST_F(TopicThrottleTest, IsTakenBackThoughTheTopicHasGone) {
+TEST_F(TopicThrottleTest, IsRemovedAfterTopicResourceIsDeleted) {
   MakeTopic();
   for (const char* broker : {"1", "2"}) SetRates(broker, "1000");
   world_.Apply("orders", 1, {}, "Retain", 2);

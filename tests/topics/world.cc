@@ -10,7 +10,7 @@ namespace dohle::sim {
 
 using k8s::Json;
 
-// Each takes a moment.
+// Every write is also delayed by a few milliseconds.
 void TopicsWorld::SetFaults(uint64_t of_100) {
   const double chance = static_cast<double>(of_100) / 300;
   api->Set({.before = chance,
@@ -134,7 +134,7 @@ env::Task<void> TopicsWorld::RunTurns(TopicsWorld* world, std::shared_ptr<Loop> 
     for (const reconcile::TopicRef& topic : inputs.topics) loop->owners.Update(nullptr, topic);
     const absl::Duration again = co_await loop->topics->RunOnce(std::move(inputs));
     ++world->turns;
-    // In place of being told of changes.
+    // The loop polls, because it has no watch that could report changes.
     const absl::Duration pause = std::clamp(again, absl::Milliseconds(1), absl::Milliseconds(200));
     co_await env::Sleep(pause);
   }

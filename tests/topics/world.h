@@ -1,4 +1,5 @@
-// Brokers, mostly one, an API server and an operator of topics, each on a node of a simulated world.
+// TopicsWorld simulates Kafka brokers (one by default), an in-memory API server and the operator's Topic
+// reconciler. Each broker has its own simulated node, and the API server shares one with the operator.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -25,7 +26,7 @@ class TopicsWorld {
   explicit TopicsWorld(uint64_t seed, int brokers = 1);
   ~TopicsWorld();
 
-  // Runs the simulation until the task ends; it must within 10 minutes.
+  // Runs the simulation until `task` has finished, which must take less than 10 simulated minutes.
   template <typename T>
   T Do(env::Task<T> task) {
     const env::Outcome<T> outcome = env::Begin(executor(), std::move(task));
@@ -35,22 +36,24 @@ class TopicsWorld {
   bool RunUntil(const std::function<bool()>& done, absl::Duration limit);
   void RunFor(absl::Duration duration);
 
-  void StartBroker();  // the first
-  // kill -9, and up again after `down`.
+  void StartBroker();  // Starts the first broker and waits until it is serving.
+  // Kills the first broker as kill -9 does, and restarts it after `down`.
   void CrashBroker(absl::Duration down);
 
-  // What a user does.
+  // These methods create, update, delete and read Topic resources, as a user does.
   void Apply(const std::string& name, int partitions, std::map<std::string, std::string> config = {},
              std::string deletion_policy = "Delete", int replicas = 1,
              const std::string& adoption_policy = "Adopt");
   void Remove(const std::string& name);
   std::optional<reconcile::TopicResource> Find(const std::string& name);
-  std::string Reason(const std::string& name);  // of Ready
-  bool Ready(const std::string& name);          // and of the latest generation
+  std::string Reason(const std::string& name);  // Returns the reason of the Ready condition.
+  bool Ready(const std::string& name);          // Returns whether the latest generation is Ready.
 
-  // Calls of the operator that write to the API server fail so often, done or not; conflicts are among them.
+  // Makes about `of_100` percent of the operator's writes to the API server fail. A failure is equally likely
+  // to occur before the write, after it, or as a conflict.
   void SetFaults(uint64_t of_100);
-  // Begins to run turns of a reconciler, until StopOperator, which forgets all that it remembered.
+  // Starts a loop that runs the reconciler until StopOperator(), which discards the reconciler's in-memory
+  // state.
   void StartOperator();
   void StopOperator();
 
@@ -58,7 +61,7 @@ class TopicsWorld {
   env::Executor& executor() { return *operator_node_.env().executors.front(); }
   kafka::client::Admin& admin() { return *admin_; }
   kafka::client::ClusterClient& client() { return *client_; }
-  // Not through the operator's client.
+  // Lists the topics in Kafka, except for internal ones. It does not use the reconciler's client.
   StatusOr<std::map<std::string, kafka::client::TopicDescription>> Topics();
 
   tests::EventLog events;
@@ -84,7 +87,8 @@ class TopicsWorld {
   std::unique_ptr<kafka::client::ClusterClient> client_;
   std::unique_ptr<kafka::client::Admin> admin_;
   std::shared_ptr<Loop> loop_;
-  std::vector<std::vector<reconcile::TopicRef>> past_;  // snapshots, the latest last
+  // Recent lists of Topics for stale reads, oldest first.
+  std::vector<std::vector<reconcile::TopicRef>> past_;
 };
 
 }  // namespace dohle::sim
