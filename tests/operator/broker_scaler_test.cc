@@ -35,7 +35,7 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 
 constexpr double kMiB = 1 << 20;
-constexpr uint16_t kKafkaPort = 9092;  // of the simulated world
+constexpr uint16_t kKafkaPort = 9092;  // A port in the simulated network.
 
 class BrokerScalerTest : public ApiWorld, public testing::Test {
  protected:
