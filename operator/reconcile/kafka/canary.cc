@@ -12,11 +12,11 @@
 namespace dohle::reconcile {
 namespace {
 
-constexpr int32_t kPatienceMs = 2'000;  // more is a failure
+constexpr int32_t kPatienceMs = 2'000;  // A produce or fetch that takes longer counts as a failure.
 constexpr int32_t kReplicas = 3;
 constexpr int32_t kMostPartitions = 100;
 
-// It must keep nobody from being restarted: one replica in sync will do.
+// The topic has min.insync.replicas=1, so that it never blocks the restart of a broker.
 kafka::client::NewTopic TopicOf(int32_t brokers) {
   kafka::client::NewTopic topic;
   topic.name = kCanaryTopic;
@@ -42,12 +42,13 @@ env::Task<Status> ThereAndBack(KafkaClient& kafka, const env::Clock& clock, Node
   co_return MakeStatus(StatusCode::kDataLoss, "another record came back than was sent");
 }
 
-// One after the other they would keep the operator from its work for as long as a hundred brokers take.
+// The number of partitions that are probed concurrently. Probing a hundred brokers sequentially would delay
+// the operator for too long.
 constexpr size_t kAtOnce = 16;
 
 env::Task<void> SingThrough(KafkaClient& kafka, const env::Clock& clock,
                             const kafka::client::PartitionDescription& partition, CanarySong* song) {
-  // Enough is known; each further one may take as long.
+  // One failure decides the result, and each further partition could take another full timeout.
   if (!song->status.ok()) co_return;
   const env::MonotonicTime begin = clock.Now();
   Status status = MakeStatus(StatusCode::kUnavailable, "nobody leads it");
@@ -74,7 +75,7 @@ env::Task<Status> MakeTopic(KafkaClient& kafka, int32_t brokers) {
     std::vector<kafka::client::NewTopic> wanted = {topic};
     const auto made = co_await kafka.admin.CreateTopics(std::move(wanted));
     if (made[0].ok() || absl::IsAlreadyExists(made[0].status())) co_return OkStatus();
-    // A replica may lie on a broker that is registered no more.
+    // The assignment may name a broker that is no longer registered, so retry and let the cluster choose.
     if (topic.assignment.empty()) co_return made[0].status();
     topic.assignment.clear();
   }

@@ -1,6 +1,6 @@
-// The canary of a cluster: a record on its way from a producer to a consumer, through each partition of a
-// topic of its own, which has one for each broker. While brokers are restarted it says whether clients
-// notice. One executor.
+// The canary, which checks whether a rolling restart affects clients. It sends one record through each
+// partition of a dedicated topic and reads the record back. The topic has one partition for each broker, up
+// to a limit of 100.
 #pragma once
 
 #include <cstdint>
@@ -20,18 +20,22 @@ namespace dohle::reconcile {
 
 inline constexpr std::string_view kCanaryTopic = "__dohle_canary";
 
+// The result of one canary probe.
 struct CanarySong {
-  Status status;           // of the first partition that failed
-  absl::Duration longest;  // from producing to having it back, of all partitions that didn't fail
+  Status status;           // The error of the first partition that failed, or OK.
+  absl::Duration longest;  // The longest round-trip time among the partitions that succeeded.
 };
 
-// Where the canary's partitions lie, the first replica's broker in the order of `brokers`: where others do,
-// so that it forbids nobody to be restarted together whom they allow. Empty if some broker leads none that
-// has as many replicas as are wanted.
+// Returns a replica assignment for the canary topic, in which the preferred leader of partition i is
+// `brokers[i]`. Each replica list is copied from an existing partition in `topics`, so that the canary never
+// prevents brokers from restarting together when the other topics allow it. Returns an empty vector if some
+// broker is not the preferred leader of any partition with exactly `replicas` replicas.
 std::vector<std::vector<NodeId>> PlaceCanary(const std::vector<kafka::client::TopicDescription>& topics,
                                              const std::vector<NodeId>& brokers, size_t replicas);
 
-// Makes the topic if there is none, and sings next time. `kafka` and `clock` outlive the call.
+// Runs one probe. If the canary topic does not exist, this function only creates it for `brokers` brokers,
+// and the next call sends the first records. `kafka` and `clock` must outlive the returned task and must be
+// used on the same executor.
 env::Task<CanarySong> Sing(KafkaClient& kafka, const env::Clock& clock, int32_t brokers);
 
 }  // namespace dohle::reconcile

@@ -26,8 +26,9 @@ std::vector<NodeId> Ids(std::initializer_list<int32_t> ids) {
   return nodes;
 }
 
-// Whoever restarts 0, 3 and 4 together leaves each partition two of its replicas, and the canary's, too.
-TEST(PlaceCanaryTest, LiesWhereOthersDo) {
+// Any set of brokers that the other topics allow to restart together is also safe for the canary, because it
+// copies their replica lists.
+TEST(PlaceCanaryTest, CopiesExistingAssignments) {
   const std::vector<TopicDescription> topics = {TopicOn({Ids({5, 1})}),
                                                 TopicOn({Ids({0, 1, 2}), Ids({1, 2, 3}), Ids({2, 4, 1})}),
                                                 TopicOn({Ids({3, 1, 5}), Ids({0, 2, 5})})};
@@ -35,7 +36,7 @@ TEST(PlaceCanaryTest, LiesWhereOthersDo) {
             Assignment({Ids({0, 1, 2}), Ids({1, 2, 3}), Ids({2, 4, 1}), Ids({3, 1, 5})}));
 }
 
-TEST(PlaceCanaryTest, LeavesItToTheClusterWhereSomebodyLeadsNothing) {
+TEST(PlaceCanaryTest, ReturnsNoAssignmentIfABrokerLeadsNoMatchingPartition) {
   const std::vector<TopicDescription> topics = {TopicOn({Ids({0, 1}), Ids({1, 0, 2})})};
   EXPECT_EQ(PlaceCanary(topics, Ids({0, 1}), 3), Assignment());
   EXPECT_EQ(PlaceCanary({}, Ids({0}), 1), Assignment());

@@ -1,4 +1,4 @@
-// Features of a Kafka cluster (KIP-584): what all of its brokers agreed to do. Plain data.
+// The feature levels of a Kafka cluster (KIP-584).
 #pragma once
 
 #include <cstdint>
@@ -8,9 +8,9 @@
 namespace dohle::reconcile {
 
 struct FeaturePlace {
-  int16_t level = 0;  // that is in force (finalized); 0 = off
-  int16_t max = 0;    // the highest that the broker which answered can do
+  int16_t level = 0;  // The finalized level, or 0 if the feature is disabled.
+  int16_t max = 0;    // The highest level that the responding broker supports.
 };
-using Features = std::map<std::string, FeaturePlace>;  // by name, as "metadata.version"
+using Features = std::map<std::string, FeaturePlace>;  // Keyed by feature name, such as "metadata.version".
 
 }  // namespace dohle::reconcile

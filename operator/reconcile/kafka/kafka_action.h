@@ -1,5 +1,5 @@
-// What a planner asks of a Kafka cluster: a step as data, taken by KafkaControl. Each is idempotent: taken
-// twice it changes nothing more.
+// The administrative operations that planners request from a Kafka cluster, represented as plain data.
+// KafkaControl::Take() executes them. Every action is idempotent.
 #pragma once
 
 #include <cstdint>
@@ -15,41 +15,47 @@
 
 namespace dohle::reconcile {
 
-// AlterPartitionReassignments (KIP-455).
+// Starts or cancels partition reassignments with AlterPartitionReassignments (KIP-455).
 struct ReassignPartitions {
   struct Move {
     std::string topic;
     int32_t partition = 0;
-    Replicas
-        replicas;  // that it shall have, the preferred leader first; empty: what is under way is cancelled
+    // The target replicas, with the preferred leader first. An empty list cancels the reassignment in
+    // progress.
+    Replicas replicas;
   };
   std::vector<Move> moves;
 };
 
-// ElectLeaders: preferred replicas lead again.
+// Moves the leadership of partitions back to their preferred replicas with ElectLeaders.
 struct ElectPreferredLeaders {
-  std::vector<std::pair<std::string, int32_t>> partitions;  // empty: all of the cluster
+  // Pairs of topic name and partition index. An empty list means all partitions of the cluster.
+  std::vector<std::pair<std::string, int32_t>> partitions;
 };
 
-// IncrementalAlterConfigs of brokers or topics; no value: back to the default. Each resource by itself: one
-// that is refused doesn't hold up the others, and the step fails with the first refusal.
+// Changes the dynamic configuration of brokers or topics with IncrementalAlterConfigs. Each resource is
+// changed independently. If one is rejected, the others are still changed, and the action fails with the
+// first error.
 struct AlterConfigs {
   enum class Kind { kBroker, kTopic };
   struct Change {
     Kind kind = Kind::kBroker;
-    std::string name;  // a broker's id; "": the default of all brokers; a topic's name
+    std::string name;  // A topic name, a broker ID, or "" for the default of all brokers.
     std::string key;
+    // The new value. If it is nullopt, the key returns to its default.
     std::optional<std::string> value;
-    bool handed_on = false;  // of a dedicated controller, that clients don't reach: any broker hands it on
+    // True if `name` is a dedicated controller. Clients cannot reach it, so any broker forwards the request.
+    bool handed_on = false;
   };
   std::vector<Change> changes;
 };
 
-// KIP-853; the directory ids come of Topology::quorum.
+// AddVoter and RemoveVoter change the voters of the metadata quorum (KIP-853). Take the directory IDs from
+// Topology::quorum.
 struct AddVoter {
   NodeId id = kNoNode;
   DirectoryId directory;
-  std::string host;  // of its controller listener
+  std::string host;  // The host of the node's controller listener.
   int32_t port = 0;
   std::string listener;
 };
@@ -58,12 +64,13 @@ struct RemoveVoter {
   DirectoryId directory;
 };
 
-// A broker that is fenced and holds no replicas is forgotten by the controller.
+// Removes the registration of a broker from the controller. The broker should be fenced and hold no replicas.
 struct UnregisterBroker {
   NodeId id = kNoNode;
 };
 
-// UpdateFeatures: `level` of a feature (metadata.version, kraft.version, ...), upgrades and safe downgrades.
+// Sets the level of a feature, such as metadata.version or kraft.version, with UpdateFeatures. Upgrades and
+// safe downgrades are allowed.
 struct UpdateFeature {
   std::string feature;
   int16_t level = 0;

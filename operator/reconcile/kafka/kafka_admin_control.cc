@@ -16,7 +16,8 @@ constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
 
 Replicas ToReplicas(const std::vector<NodeId>& nodes) { return {nodes.begin(), nodes.end()}; }
 
-// Where the partitions of a topic begin in Topology::partitions, by its name. Views into `topology`.
+// Maps a topic name to the position of its first partition in Topology::partitions. The keys are views of
+// strings that the map does not own.
 using Beginnings = std::map<std::string_view, size_t>;
 
 PartitionPlace* Find(Topology& topology, const Beginnings& beginnings, std::string_view topic,
@@ -70,7 +71,7 @@ QuorumPlace ToQuorum(const client::QuorumDescription& quorum) {
   place.leader = quorum.leader;
   place.leader_epoch = quorum.leader_epoch;
   place.high_watermark = quorum.high_watermark;
-  // The leader is caught up with itself at the moment in which it answers: its clock.
+  // The leader is always caught up with itself, so its timestamp is the current time on its own clock.
   int64_t now_ms = -1;
   for (const client::QuorumReplica& voter : quorum.voters) {
     if (voter.id == quorum.leader) now_ms = voter.last_caught_up_ms;
@@ -143,7 +144,7 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(std::string bootstrap) 
   if (!topics.ok()) co_return topics.status();
   const auto quorum = co_await kafka->cluster_admin.DescribeQuorum();
   if (!quorum.ok()) co_return quorum.status();
-  // Sizes are worth having, and nothing without which the rest would be wrong.
+  // Log directory sizes are optional. The rest of the topology is valid without them.
   const client::LogDirs dirs = co_await kafka->admin.DescribeLogDirs();
   Topology topology = TopologyOf(*description, *topics, *reassignments, *quorum, dirs);
   if (WantsTopicConfigs(topology)) co_await AddTopicConfigs(kafka->cluster_admin, &topology);
@@ -164,8 +165,8 @@ env::Task<void> AddThrottledTopics(client::ClusterAdmin& admin, Topology* topolo
   const auto values = co_await admin.DescribeTopicConfig(std::move(names), kThrottledReplicas);
   std::map<std::string, std::string> throttled;
   for (size_t i = 0; i < values.size(); ++i) {
-    // One that was deleted meanwhile has nothing set, nor has the operator set anything on what it may not
-    // see.
+    // A topic that was deleted in the meantime has no throttle. Neither has a topic that the operator is not
+    // authorized to describe, because the operator cannot have set one.
     const Status& told = values[i].status();
     if (!told.ok() && !absl::IsNotFound(told) && !absl::IsPermissionDenied(told)) co_return;
     if (values[i].ok() && !values[i]->empty()) throttled[topology->topics[i].name] = *values[i];
@@ -185,7 +186,7 @@ env::Task<void> KafkaAdminControl::AddTopicConfigs(client::ClusterAdmin& admin, 
   if (!fresh) known.asked = clock_.Now();
   const std::vector<std::string> names = unknown;
   const auto values = co_await admin.DescribeTopicConfig(std::move(unknown), kMinInSyncReplicas);
-  // Others may have asked meanwhile.
+  // Look up the cache entry again, because other tasks may have run during the request.
   StringMap<int32_t>& of_topic = configs_[topology->cluster_id].min_in_sync_replicas;
   for (size_t i = 0; i < names.size(); ++i) {
     int32_t value = 0;
@@ -228,7 +229,7 @@ client::VoterEndpoint ToVoter(const AddVoter& action) {
           env::Endpoint{action.host, static_cast<uint16_t>(action.port)}};
 }
 
-// One overload for each action. `admin` outlives the tasks.
+// Executes a KafkaAction. `admin` must outlive the returned tasks.
 struct Taker {
   client::ClusterAdmin& admin;
   env::Task<Status> operator()(const ReassignPartitions& action) const {

@@ -1,4 +1,5 @@
-// KafkaControl over Kafka's protocol. One executor.
+// The implementation of KafkaControl that uses the Kafka protocol. It is not thread-safe and must be used on
+// one executor.
 #pragma once
 
 #include <map>
@@ -14,13 +15,14 @@
 
 namespace dohle::reconcile {
 
-// How old what is known of a topic's min.insync.replicas may be: to ask is dear with many topics, and what a
-// planner believes of it is checked by the cluster before anything is lost.
+// The time for which the min.insync.replicas of a topic is cached. Fetching it is expensive with many topics.
+// A stale value is acceptable, because the cluster checks a planner's assumption before any data could be
+// lost.
 inline constexpr absl::Duration kTopicConfigAge = absl::Seconds(30);
 
 class KafkaAdminControl : public KafkaControl {
  public:
-  // Both outlive it.
+  // `clusters` and `clock` must outlive this object.
   KafkaAdminControl(KafkaClients& clusters, const env::Clock& clock) : clusters_(clusters), clock_(clock) {}
   env::Task<StatusOr<Topology>> Observe(std::string bootstrap) override;
   env::Task<Status> Take(std::string bootstrap, KafkaAction action) override;
@@ -32,33 +34,38 @@ class KafkaAdminControl : public KafkaControl {
     env::MonotonicTime asked;
     StringMap<int32_t> min_in_sync_replicas;
   };
-  // Fills in what holds for each topic; asks only if what is known is too old or lacks a topic.
+  // Sets min_in_sync_replicas for each topic in `topology`. Only values that are missing from the cache or
+  // too old are fetched.
   env::Task<void> AddTopicConfigs(kafka::client::ClusterAdmin& admin, Topology* topology);
 
   KafkaClients& clusters_;
   const env::Clock& clock_;
-  std::map<std::string, TopicConfigs> configs_;  // by cluster id
+  std::map<std::string, TopicConfigs> configs_;  // The cache, keyed by cluster ID.
 };
 
-// Pure: the answers as one. What `reassignments` or `dirs` name and `topics` don't is left out. To be asked
-// for in this order: `reassignments`, then `topics`; one that ended in between is left out, too, while in the
-// other order its partition would seem to have more replicas for good. It does for a moment if one begins
-// then.
+// Combines the responses of a cluster into one Topology. Entries of `reassignments` and `dirs` whose
+// partition is not in `topics` are ignored.
+//
+// The caller must fetch `reassignments` before `topics`. A reassignment that completes between the two
+// requests is then recognized and ignored. In the opposite order, its temporary replicas would look
+// permanent. That can still happen for one observation if a reassignment starts between the two requests.
 Topology TopologyOf(const kafka::client::ClusterDescription& cluster,
                     const std::vector<kafka::client::TopicDescription>& topics,
                     const std::vector<kafka::client::OngoingReassignment>& reassignments,
                     const kafka::client::QuorumDescription& quorum, const kafka::client::LogDirs& dirs);
 
-// As the protocol says it.
+// Converts `action` to the types of the Kafka client.
 std::vector<kafka::client::ConfigChange> ToConfigChanges(const AlterConfigs& action);
 
-// Whether brokers have a throttle by default, so that topics may be throttled.
+// Returns true if a cluster-wide replication throttle is set. Only then can topics be throttled.
 bool HasThrottle(const Topology& topology);
 
-// Fills in Topology::throttled_topics; nothing if one of the answers is missing. Both outlive the task.
+// Sets Topology::throttled_topics, or leaves it unset if the configuration of some topic cannot be fetched.
+// `admin` and `topology` must outlive the returned task.
 env::Task<void> AddThrottledTopics(kafka::client::ClusterAdmin& admin, Topology* topology);
 
-// Whether planners look at what holds for topics: where there is a single broker nobody chooses who may go.
+// Returns true if planners need the topic configurations. With a single broker they do not, because there is
+// no choice of which broker to stop.
 bool WantsTopicConfigs(const Topology& topology);
 
 }  // namespace dohle::reconcile

@@ -30,7 +30,7 @@ client::LogDirDescription Directory(NodeId broker, int64_t total, int64_t usable
   return dir;
 }
 
-TEST(TopologyOfTest, PutsTheAnswersTogether) {
+TEST(TopologyOfTest, CombinesResponses) {
   client::ClusterDescription cluster;
   cluster.cluster_id = "c";
   cluster.brokers = {{k0, "a", false}, {k1, "b", false}, {k2, "", true}};
@@ -81,7 +81,7 @@ TEST(TopologyOfTest, PutsTheAnswersTogether) {
   EXPECT_EQ(topology.quorum.voters[2].ms_since_caught_up, -1) << "unknown";
 }
 
-TEST(TopologyOfTest, OfASingleBrokerNoTopicsAreAskedAbout) {
+TEST(TopologyOfTest, SkipsTopicConfigsForSingleBroker) {
   Topology topology;
   topology.brokers.resize(1);
   EXPECT_FALSE(WantsTopicConfigs(topology));

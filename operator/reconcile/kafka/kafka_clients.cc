@@ -5,7 +5,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// The operator would rather say that nobody answers than wait: its status is what people look at then.
+// The timeouts are short. When a cluster is unreachable, users check the status, so it must be updated
+// quickly.
 constexpr absl::Duration kConnectTimeout = absl::Seconds(3);
 constexpr absl::Duration kRequestTimeout = absl::Seconds(10);
 constexpr absl::Duration kLongestPause = absl::Seconds(1);
@@ -32,7 +33,7 @@ StatusOr<std::shared_ptr<KafkaClient>> KafkaClients::Get(const std::string& boot
   return client;
 }
 
-// Who still holds one goes on with it.
+// A caller that still holds a dropped client can continue to use it.
 void KafkaClients::DropIdle() {
   const env::MonotonicTime now = executor_.clock().Now();
   std::erase_if(clusters_, [&](const auto& entry) { return now - entry.second.asked_for > kIdle; });

@@ -1,5 +1,7 @@
-// The Kafka clusters that the operator speaks to, one client each, opened when first asked for and closed
-// when nobody has asked for it in a while: brokers come back under new addresses. One executor.
+// A cache with one client for each Kafka cluster that the operator talks to. A client is created on first
+// use. It is dropped after a minute without use, because brokers can come back under new addresses.
+//
+// These classes are not thread-safe. They must be used on one executor.
 #pragma once
 
 #include <map>
@@ -13,7 +15,8 @@
 
 namespace dohle::reconcile {
 
-// All parts live until the cluster is forgotten and nobody holds them.
+// The clients for one Kafka cluster. They stay alive until the cache has dropped them and no caller holds a
+// reference.
 struct KafkaClient {
   KafkaClient(env::Transport& transport, env::Executor& executor, std::vector<env::Endpoint> bootstrap,
               kafka::client::ClusterClientOptions options)
@@ -27,13 +30,15 @@ struct KafkaClient {
 
 class KafkaClients {
  public:
+  // `transport` and `executor` must outlive this object and the clients that it returns.
   KafkaClients(env::Transport& transport, env::Executor& executor)
       : transport_(transport), executor_(executor) {}
   ~KafkaClients() { Close(); }
 
-  // `bootstrap` is "host:port,…". kInvalidArgument if it is not.
+  // Returns the client for `bootstrap`, which has the form "host:port,...". Returns kInvalidArgument if
+  // `bootstrap` is malformed.
   StatusOr<std::shared_ptr<KafkaClient>> Get(const std::string& bootstrap);
-  // Ends what is under way.
+  // Closes all cached clients, which aborts their requests in progress.
   void Close();
 
  private:

@@ -26,14 +26,14 @@ class KafkaClientsTest : public testing::Test {
   KafkaClients clients_;
 };
 
-TEST_F(KafkaClientsTest, OneForEachAddress) {
+TEST_F(KafkaClientsTest, CachesOneClientPerAddress) {
   const auto a = clients_.Get("a:9092").value();
   EXPECT_EQ(clients_.Get("a:9092").value(), a);
   EXPECT_NE(clients_.Get("b:9092").value(), a);
   EXPECT_EQ(clients_.Get("nonsense").status().code(), StatusCode::kInvalidArgument);
 }
 
-TEST_F(KafkaClientsTest, WhatNobodyAsksForIsClosed) {
+TEST_F(KafkaClientsTest, DropsIdleClients) {
   const std::weak_ptr<KafkaClient> old = clients_.Get("old:9092").value();
   const std::shared_ptr<KafkaClient> held = clients_.Get("held:9092").value();
   const std::weak_ptr<KafkaClient> used = clients_.Get("used:9092").value();

@@ -1,5 +1,8 @@
-// The operator's hand on a Kafka cluster: sees it whole, and does what a planner asks. kafka_admin_control.h
-// does it over the protocol; tests have their own. One executor.
+// The interface through which the operator observes a Kafka cluster and executes the actions of planners.
+// kafka_admin_control.h implements it with the Kafka protocol, and tests provide fakes.
+//
+// Implementations are not thread-safe. They must be used on one executor. In all methods, `bootstrap`
+// identifies the cluster and has the form "host:port,...".
 #pragma once
 
 #include <string>
@@ -16,14 +19,16 @@ namespace dohle::reconcile {
 class KafkaControl {
  public:
   virtual ~KafkaControl() = default;
-  // `bootstrap`: "host:port,...". kUnavailable, kDeadlineExceeded: nobody answers there. Sizes and rates that
-  // nobody tells are unknown, and no failure.
+  // Returns a snapshot of the cluster. Returns kUnavailable or kDeadlineExceeded if no broker responds. Sizes
+  // and rates that are not reported are marked as unknown and do not cause an error.
   virtual env::Task<StatusOr<Topology>> Observe(std::string bootstrap) = 0;
-  // Fails with what the cluster says; what had been done before is not taken back.
+  // Executes `action` and returns the cluster's error if it fails. A partially applied action is not rolled
+  // back.
   virtual env::Task<Status> Take(std::string bootstrap, KafkaAction action) = 0;
-  // Empty: nobody tells them.
+  // Returns the feature levels of the cluster, or an empty map if they cannot be fetched.
   virtual env::Task<Features> DescribeFeatures(std::string /*bootstrap*/) { co_return Features{}; }
-  // One song of the canary (canary.h): whether records go through, and how fast. Without one all is well.
+  // Runs one canary probe (see canary.h) on a cluster of `brokers` brokers. The default implementation always
+  // reports success.
   virtual env::Task<CanarySong> Sing(std::string /*bootstrap*/, int32_t /*brokers*/) {
     co_return CanarySong{};
   }

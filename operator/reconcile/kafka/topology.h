@@ -1,6 +1,6 @@
-// What a Kafka cluster is made of at one moment, as its controller tells it: brokers, partitions with their
-// replicas, the metadata quorum. The planners' common input. Plain data, compact: 100,000 partitions are some
-// 15 MB.
+// A snapshot of a Kafka cluster: its brokers, its partitions with their replicas, and its metadata quorum.
+// The snapshot is the common input of all planners. It is plain, compact data, and 100,000 partitions take
+// about 15 MB.
 #pragma once
 
 #include <algorithm>
@@ -18,94 +18,105 @@
 
 namespace dohle::reconcile {
 
-// Most partitions have three replicas; more are held too.
+// A list of brokers. Up to four fit without an allocation, which is enough for most partitions.
 using Replicas = absl::InlinedVector<NodeId, 4>;
 inline bool Has(absl::Span<const NodeId> nodes, NodeId id) {
   return std::find(nodes.begin(), nodes.end(), id) != nodes.end();
 }
 
+// One log directory of a broker.
 struct LogDirPlace {
   std::string path;
+  // False if the broker reported an error for this directory.
   bool works = true;
-  int64_t bytes = 0;                          // of the replicas in it
-  int64_t total_bytes = -1, free_bytes = -1;  // of its file system (KIP-827); -1 = unknown
+  int64_t bytes = 0;  // The total size of the replicas in this directory.
+  // The size and the free space of the directory's file system (KIP-827), or -1 if unknown.
+  int64_t total_bytes = -1, free_bytes = -1;
 };
 
+// One registered broker.
 struct BrokerPlace {
   NodeId id = kNoNode;
-  std::string rack;                               // broker.rack; "" = none
-  bool fenced = false;                            // registered, but doesn't serve
-  bool cordoned = false;                          // it serves, and takes no new replicas (KIP-1066)
-  int64_t bytes = 0;                              // of the replicas that it holds
-  int64_t disk_bytes = -1, disk_free_bytes = -1;  // of all its log directories; -1 = unknown
-  std::vector<LogDirPlace> log_dirs;              // as far as it tells them
-  std::vector<std::string> failed_directories;    // paths of those that it has taken offline (KIP-112)
+  std::string rack;                               // The value of broker.rack, or "" if it is not set.
+  bool fenced = false;                            // True if the broker is registered but does not serve.
+  bool cordoned = false;                          // True if the broker accepts no new replicas (KIP-1066).
+  int64_t bytes = 0;                              // The total size of the broker's replicas.
+  int64_t disk_bytes = -1, disk_free_bytes = -1;  // The sums over all log directories, or -1 if unknown.
+  std::vector<LogDirPlace> log_dirs;              // The log directories that the broker reported.
+  std::vector<std::string> failed_directories;    // The paths of the offline log directories (KIP-112).
 };
 
 struct TopicPlace {
   std::string name;
   TopicId id;
-  int32_t min_in_sync_replicas = 1;  // what holds for it, wherever it is set
+  int32_t min_in_sync_replicas = 1;  // The effective value, whether it is set on the topic or inherited.
 };
 
-// What producers write to a partition and what consumers read from it. Replication is not included.
+// The rates at which producers write to a partition and consumers read from it. Replication is not included.
 struct ClientTraffic {
   double in_bytes_per_second = 0, out_bytes_per_second = 0;
 };
 
+// One partition and its replicas.
 struct PartitionPlace {
-  uint32_t topic = 0;  // its place in Topology::topics
+  uint32_t topic = 0;  // An index into Topology::topics.
   int32_t index = 0;
   NodeId leader = kNoNode;
-  Replicas replicas;  // the first is the preferred leader; while it is reassigned: old and new ones
+  // The first replica is the preferred leader. During a reassignment, the list contains both the old and the
+  // new replicas.
+  Replicas replicas;
   Replicas in_sync;
-  Replicas adding, removing;  // of a reassignment that is under way; both empty if there is none
-  int64_t bytes = 0;          // of its largest replica
-  int64_t copied_bytes = 0;   // The bytes that the replicas in `adding` have copied so far, added up.
+  // The replicas that a reassignment is adding and removing. Both are empty if none is in progress.
+  Replicas adding, removing;
+  int64_t bytes = 0;         // The size of the largest replica.
+  int64_t copied_bytes = 0;  // The bytes that the replicas in `adding` have copied so far, added up.
   // TrafficHistory::Fill sets both. The steady traffic ignores spikes, and the recent traffic is the last
   // sample.
   ClientTraffic steady_traffic, recent_traffic;
 
   // Returns the number of replicas without those that a reassignment is still adding.
   int32_t replication_factor() const { return static_cast<int32_t>(replicas.size() - adding.size()); }
+  // Returns true while a reassignment is in progress.
   bool reassigned() const { return !adding.empty() || !removing.empty(); }
 };
 
+// A voter or an observer of the metadata quorum.
 struct QuorumVoter {
   NodeId id = kNoNode;
-  DirectoryId directory;            // zero in a static quorum (kraft.version 0)
-  int64_t log_end_offset = -1;      // -1 = unknown
-  int64_t ms_since_caught_up = -1;  // since it had all that the leader has; 0 for the leader; -1 = unknown
+  DirectoryId directory;        // Zero in a static quorum (kraft.version 0).
+  int64_t log_end_offset = -1;  // -1 if unknown.
+  // The time since this node last had the leader's entire log. It is 0 for the leader and -1 if unknown.
+  int64_t ms_since_caught_up = -1;
 };
 
 struct QuorumPlace {
-  NodeId leader = kNoNode;  // the active controller
+  NodeId leader = kNoNode;  // The active controller.
   int32_t leader_epoch = -1;
   int64_t high_watermark = -1;
   std::vector<QuorumVoter> voters, observers;
 };
 
-// Dynamic settings of brokers and topics by which copying is throttled (KIP-73).
+// The dynamic broker and topic configurations that throttle replication (KIP-73).
 inline constexpr const char* kLeaderThrottle = "leader.replication.throttled.rate";
 inline constexpr const char* kFollowerThrottle = "follower.replication.throttled.rate";
 inline constexpr const char* kThrottledReplicas = "follower.replication.throttled.replicas";
 
 struct Topology {
   std::string cluster_id;
-  std::vector<BrokerPlace> brokers;  // that are registered, fenced ones too; by id, ascending
+  std::vector<BrokerPlace> brokers;  // All registered brokers, including fenced ones, sorted by ID.
   std::vector<TopicPlace> topics;
-  std::vector<PartitionPlace> partitions;  // by topic, then by index
+  std::vector<PartitionPlace> partitions;  // Sorted by topic and then by partition index.
   // True while the steady traffic of some partition is still being measured. It is 0 until then.
   bool traffic_pending = false;
   QuorumPlace quorum;
-  // Dynamic settings of all brokers; nothing = unknown.
+  // The cluster-wide dynamic broker configuration, or nullopt if unknown.
   std::optional<std::map<std::string, std::string>> broker_defaults;
-  // kThrottledReplicas of topics where it is set, by name; nothing = unknown. Known while brokers have a
-  // throttle by default.
+  // The value of kThrottledReplicas for each topic that sets it, keyed by topic name, or nullopt if unknown.
+  // It is only fetched while a cluster-wide throttle is set.
   std::optional<std::map<std::string, std::string>> throttled_topics;
 };
 
-// "orders-7".
+// Returns the name of a partition, such as "orders-7".
 inline std::string NameOf(const Topology& topology, const PartitionPlace& partition) {
   return absl::StrCat(topology.topics[partition.topic].name, "-", partition.index);
 }
