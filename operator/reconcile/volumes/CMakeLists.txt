@@ -1,4 +1,4 @@
-# How large volumes shall be and how far their changes are: pure.
+# Pure functions that compute the size of volumes and plan their expansion and replacement.
 dohle_library(reconcile_volumes
   SRCS claim.cc renewal.cc resize.cc volume_size.cc
   DEPS k8s operator_api operator_resources)

@@ -24,7 +24,7 @@ void ReadCondition(const Json& condition, Claim* claim) {
   if (type == "Resizing") resize = Claim::Resize::kUnderWay;
   if (type == "FileSystemResizePending") resize = Claim::Resize::kFileSystem;
   if (type == "ControllerResizeError" || type == "NodeResizeError") resize = Claim::Resize::kFailed;
-  // An error is told beside the others, and says more.
+  // Several conditions can be true at once. The later stage wins, and an error wins over all others.
   if (resize <= claim->resize) return;
   claim->resize = resize;
   claim->resize_message = message;
@@ -49,7 +49,7 @@ Claim ReadClaim(const k8s::ObjectMeta& meta, const Json& body) {
   const std::string allocated = FindString(body, "status.allocatedResourceStatuses.storage");
   if (allocated.ends_with("Infeasible") || allocated.ends_with("Failed"))
     claim.resize = Claim::Resize::kFailed;
-  // What stands there of a resize that is over.
+  // Ignore conditions that remain from a completed resize.
   if (!claim.grows()) claim.resize = Claim::Resize::kNone;
   return claim;
 }

@@ -1,5 +1,5 @@
-// A broker's claim on a volume as it stands: what it asks for, what it has, and how far its resize is. Read
-// from a v1 PersistentVolumeClaim. Pure.
+// The state of a broker's PersistentVolumeClaim: its requested size, its capacity and the progress of a
+// resize.
 #pragma once
 
 #include <cstdint>
@@ -10,33 +10,36 @@
 
 namespace dohle::reconcile {
 
+// All sizes are in bytes, and -1 means that a size is unknown or not set.
 struct Claim {
   std::string name;
   bool deleting = false;
-  std::string storage_class;  // "" if it names none
-  int64_t requested = -1;     // bytes, as are those below; -1 = unknown, or none
-  int64_t capacity = -1;      // what the volume has; -1 as long as there is none
-  int64_t asked = -1;         // the spec's size when it was last set by the operator (kSizeAnnotation)
-  int64_t grown = -1;         // what it was grown to because it was full (kGrownAnnotation)
+  std::string storage_class;  // "" if the claim names no class.
+  int64_t requested = -1;     // The size that the claim requests.
+  int64_t capacity = -1;      // The capacity of the bound volume, or -1 while the claim is unbound.
+  // The size in the Cluster's spec when the operator last updated the claim (kSizeAnnotation).
+  int64_t asked = -1;
+  int64_t grown = -1;  // The size to which the volume was grown because it was full (kGrownAnnotation).
 
-  // What its storage driver and its kubelet tell of a resize (status.conditions and
-  // status.allocatedResourceStatuses; KEP-284, KEP-1790).
+  // The state of a resize, as the storage driver and the kubelet report it in status.conditions and
+  // status.allocatedResourceStatuses (KEP-284, KEP-1790).
   enum class Resize {
     kNone,
-    kUnderWay,    // the storage is growing
-    kFileSystem,  // the storage has grown; its file system grows on the node, or when it is mounted anew
-    kFailed,      // it will not go on by itself
+    kUnderWay,    // The storage is being expanded.
+    kFileSystem,  // The storage has been expanded. The file system follows online or at the next mount.
+    kFailed,      // The resize has failed and needs manual intervention.
   };
   Resize resize = Resize::kNone;
-  int64_t resize_since_ms = 0;  // wall clock; 0 = unknown
-  std::string resize_message;   // theirs; "" if they have none
-  std::string modify_trouble;   // why another VolumeAttributesClass couldn't be had; "" = none
+  int64_t resize_since_ms = 0;  // The wall-clock time at which this state began, or 0 if unknown.
+  std::string resize_message;   // The message of the resize condition, or "" if it has none.
+  // The reason why a change of the VolumeAttributesClass failed, or "" if none did.
+  std::string modify_trouble;
 
-  // It has less than it asks for. Not one that isn't bound yet.
+  // Returns true if the claim is bound and requests more than its capacity.
   bool grows() const { return capacity >= 0 && requested > capacity; }
 };
 
-// Never fails: what isn't there is unknown.
+// Parses a v1 PersistentVolumeClaim. It never fails, and missing fields are treated as unknown.
 Claim ReadClaim(const k8s::ObjectMeta& meta, const k8s::Json& body);
 
 }  // namespace dohle::reconcile

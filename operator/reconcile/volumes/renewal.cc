@@ -10,7 +10,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// Of the volumes: a broker that has them anew is filled again (balancing/balance_goals.h has the same limit).
+// The highest acceptable disk usage. The balancer, which refills the broker after the replacement, has the
+// same limit (balancing/balance_goals.h).
 constexpr double kFullest = 0.85;
 constexpr int64_t kCaughtUpWithinMs = 10'000;
 
@@ -24,20 +25,20 @@ bool CaughtUp(const QuorumVoter& voter) {
   return voter.ms_since_caught_up >= 0 && voter.ms_since_caught_up <= kCaughtUpWithinMs;
 }
 
-// Another broker could take the replica of it.
+// Returns true if another broker could take over the replica that broker `id` has of `partition`.
 bool HasOtherPlace(const Topology& topology, const PartitionPlace& partition, NodeId id) {
   return std::any_of(topology.brokers.begin(), topology.brokers.end(), [&](const BrokerPlace& broker) {
     return broker.id != id && !broker.fenced && !broker.cordoned && !Has(partition.replicas, broker.id);
   });
 }
 
-// Replicas in sync besides its own.
+// Returns the number of in-sync replicas on brokers other than `id`.
 int32_t OthersInSync(const PartitionPlace& partition, NodeId id) {
   return static_cast<int32_t>(std::count_if(partition.in_sync.begin(), partition.in_sync.end(),
                                             [&](NodeId replica) { return replica != id; }));
 }
 
-// Why a replica that stays can't be copied anew, as others would miss it; "" if it can.
+// Returns why `partition` cannot tolerate the temporary loss of its replica on broker `id`, or "" if it can.
 std::string WhyMissed(const Topology& topology, const PartitionPlace& partition, NodeId id) {
   const int32_t others = OthersInSync(partition, id);
   if (others == 0) {
@@ -45,7 +46,7 @@ std::string WhyMissed(const Topology& topology, const PartitionPlace& partition,
                        NameOf(topology, partition));
   }
   const int32_t least = topology.topics[partition.topic].min_in_sync_replicas;
-  // One that nobody can write to even now isn't worse off.
+  // A partition that already rejects writes is not made worse.
   if (others >= least || static_cast<int32_t>(partition.in_sync.size()) < least) return "";
   return fmt::format(
       "partition {} would have {} replicas in sync while it is away, fewer than its "
@@ -53,7 +54,7 @@ std::string WhyMissed(const Topology& topology, const PartitionPlace& partition,
       NameOf(topology, partition), others, least);
 }
 
-// Who could vote in its place.
+// Returns true if another broker could replace broker `id` as a voter.
 bool HasSubstitute(const Topology& topology, NodeId id) {
   const QuorumPlace& quorum = topology.quorum;
   return std::any_of(quorum.observers.begin(), quorum.observers.end(), [&](const QuorumVoter& observer) {
@@ -79,7 +80,7 @@ std::string WhyQuorumNeeds(const Topology& topology, NodeId id) {
                      voters.size());
 }
 
-// What makes a bad moment to begin; it passes.
+// Returns a temporary reason not to start a replacement, or "" if there is none.
 std::string WhyNotNow(const Topology& topology, const std::vector<int32_t>& members) {
   for (const int32_t id : members) {
     const BrokerPlace* broker = Find(topology, NodeId(id));
@@ -98,7 +99,7 @@ std::string WhyNotNow(const Topology& topology, const std::vector<int32_t>& memb
   return "";
 }
 
-// Room that the others have for more.
+// Returns the number of bytes that the other brokers can still accept, or -1 if unknown.
 double RoomBeside(const Topology& topology, NodeId id) {
   double room = 0;
   for (const BrokerPlace& broker : topology.brokers) {
@@ -110,14 +111,15 @@ double RoomBeside(const Topology& topology, NodeId id) {
   return room;
 }
 
-// A quorum whose voters have no directory ids can't tell one that has forgotten its votes from another.
+// Returns true if broker `id` is a voter of a static quorum. Without directory IDs, the quorum cannot detect
+// that a voter has lost its disk and forgotten its votes.
 bool VotesForGood(const Topology& topology, NodeId id) {
   const std::vector<QuorumVoter>& voters = topology.quorum.voters;
   return std::any_of(voters.begin(), voters.end(),
                      [&](const QuorumVoter& voter) { return voter.id == id && voter.directory.is_zero(); });
 }
 
-// What somebody has to mend before it can begin.
+// Returns an obstacle that the user must remove before the replacement can start, or "" if there is none.
 std::string WhyNever(const Topology& topology, const RenewalCase& what, size_t members) {
   const NodeId id(what.broker);
   if (members < 2)
@@ -152,7 +154,7 @@ std::string WhyNever(const Topology& topology, const RenewalCase& what, size_t m
   return "";
 }
 
-// The active controller goes last.
+// Sorts the cases so that a replacement in progress comes first and the active controller comes last.
 std::vector<const RenewalCase*> InOrder(const std::vector<RenewalCase>& cases, const Topology* topology) {
   std::vector<const RenewalCase*> order;
   for (const RenewalCase& what : cases) order.push_back(&what);
@@ -228,7 +230,8 @@ std::string WhyNotDeleted(const Topology& topology, NodeId id) {
     if (Has(partition.in_sync, id) || OthersInSync(partition, id) == 0)
       return fmt::format("partition {} counts on it", NameOf(topology, partition));
   }
-  // Until then its leader takes this disk for one that may become a voter, and nobody would ever vote for it.
+  // While the quorum leader lists the old disk as a caught-up observer, that disk could be added as a voter.
+  // After its deletion, such a voter would never respond.
   const auto& observers = topology.quorum.observers;
   const bool remembered = std::any_of(observers.begin(), observers.end(), [&](const QuorumVoter& observer) {
     return observer.id == id && CaughtUp(observer);

@@ -1,11 +1,13 @@
-// Volumes that can only become as asked by being made anew: with less room, or of another storage class. One
-// broker at a time is emptied, stopped, and comes back on new volumes; others take what it holds meanwhile.
-// Pure; what is under way is told by what is seen, so that it goes on under another operator, and is taken
-// back when the spec is.
+// Plans the replacement of volumes that cannot be changed in place, because they must shrink or move to
+// another storage class. One broker at a time is drained, stopped and started again on new volumes. The other
+// brokers hold its replicas in the meantime.
 //
-// A replica that no other broker can take, as each has one, stays where it is: the broker copies it anew.
-// That is safe as long as others are in sync, which is asked before the broker stops, and again before its
-// volumes are deleted.
+// If every other broker already has a replica of a partition, the replica stays assigned, and the broker
+// copies it again after the replacement. This is safe as long as other replicas are in sync. That is checked
+// before the broker stops, and again before its volumes are deleted.
+//
+// The functions are pure and derive all progress from the observed state. A replacement therefore continues
+// after a restart of the operator, and it is cancelled when the change to the spec is reverted.
 #pragma once
 
 #include <cstdint>
@@ -20,38 +22,48 @@
 
 namespace dohle::reconcile {
 
-// Why the volume behind a claim has to be made anew; "" if it doesn't.
+// Returns why the volume of `claim` must be replaced, or "" if it need not be. `size` is the result of
+// SizeOf() for that claim.
 std::string WhyRenewed(const api::StorageVolume& volume, const Claim& claim, const VolumeSize& size);
 
+// A broker whose volumes need to be replaced.
 struct RenewalCase {
   int32_t broker = 0;
-  std::string reason;      // WhyRenewed of its volumes
-  int64_t new_bytes = -1;  // what its volumes will have, all together; -1 = unknown
-  bool begun = false;      // it is being emptied, or is stopped for it
+  std::string reason;      // The result of WhyRenewed() for the broker's volumes.
+  int64_t new_bytes = -1;  // The total size of the new volumes, or -1 if unknown.
+  bool begun = false;      // True if the broker is already being drained or has been stopped.
 };
 
 struct RenewalPlan {
-  std::optional<int32_t> broker;  // whose volumes are made anew now
+  std::optional<int32_t> broker;  // The broker whose volumes are replaced now, if any.
   std::string reason;
+  // A broker whose replacement cannot proceed yet.
   struct Waiting {
     int32_t broker = 0;
     std::string reason, blocked_by;
-    bool passes = false;  // what blocks it passes by itself
+    bool passes = false;  // True if the obstacle is temporary, and false if the user has to act.
   };
   std::vector<Waiting> waiting;
 };
 
-// `members`: all brokers that there shall be. `topology`: null if nobody tells; nothing is begun then.
-// `hold`: why nothing may be begun now, nor go on; "" if it may.
+// Chooses the broker whose volumes are replaced now. A replacement in progress comes first, and the active
+// controller comes last.
+//
+// `members` lists all brokers that the cluster should have. `topology` is null if the cluster could not be
+// observed, and no replacement starts in that case. A non-empty `hold` is a reason why no replacement may
+// start or continue.
 RenewalPlan PlanRenewals(const std::vector<RenewalCase>& cases, const std::vector<int32_t>& members,
                          const Topology* topology, const std::string& hold);
 
-// What the broker still waits for before it may be stopped to get its volumes anew: it takes no new
-// replicas, those that can be elsewhere are, the others and the quorum can do without it. "": nothing.
+// Returns why broker `id` may not be stopped for the replacement yet, or "" if it may. The broker must be
+// cordoned, all movable replicas must have moved, and neither the remaining partitions nor the quorum may
+// depend on it.
 std::string WhyNotStopped(const Topology& topology, NodeId id);
-// The same for deleting the volumes of one that is stopped: nobody needs what is on them.
+// Returns why the volumes of the stopped broker `id` may not be deleted yet, or "" if neither a partition nor
+// the quorum needs them.
 std::string WhyNotDeleted(const Topology& topology, NodeId id);
-// Some replica is in sync on that broker only: it has to be started again as it was.
+// Returns true if some partition of broker `id` has no in-sync replica on another broker. The broker must
+// then be started again on its old volumes.
 bool IsNeeded(const Topology& topology, NodeId id);
 
 }  // namespace dohle::reconcile

@@ -26,7 +26,7 @@ std::string Plan(const std::vector<RenewalCase>& cases, const Topology* topology
   return text;
 }
 
-TEST(RenewalTest, TellsWhy) {
+TEST(RenewalTest, ReportsWhyVolumeMustBeReplaced) {
   const auto why = [](const std::string& storage_class, const std::string& size, const Claim& claim) {
     api::StorageVolume volume;
     volume.size = size;
@@ -55,7 +55,7 @@ TEST(RenewalTest, OneBrokerAtATimeTheActiveControllerLast) {
   EXPECT_EQ(Plan({}, &seen), "");
 }
 
-TEST(RenewalTest, NothingIsBegunAtABadMoment) {
+TEST(RenewalTest, WaitsWhileClusterIsUnstable) {
   EXPECT_EQ(Plan({Case(1)}, nullptr), "1: class | no broker tells what there is\n");
   EXPECT_EQ(Plan({Case(1, true)}, nullptr), "1: class\n") << "what is begun is known to be";
   TestTopology away({0, 1, 2});
@@ -80,7 +80,7 @@ TEST(RenewalTest, NothingIsBegunAtABadMoment) {
   EXPECT_EQ(Plan({Case(2)}, &*voter), "2: class | voter 1 isn't caught up\n");
 }
 
-TEST(RenewalTest, WhatCantBeDoneIsToldWithWhatToDo) {
+TEST(RenewalTest, ReportsPermanentObstaclesWithRemedy) {
   TestTopology alone({0});
   EXPECT_EQ(
       Plan({Case(0)}, &*alone, {0}),
@@ -114,7 +114,7 @@ TEST(RenewalTest, WhatCantBeDoneIsToldWithWhatToDo) {
             "operator: set it back (for good)\n");
 }
 
-TEST(RenewalTest, StopsWhenNobodyMissesIt) {
+TEST(RenewalTest, StopsBrokerOnlyWhenNothingDependsOnIt) {
   TestTopology topology({0, 1, 2});
   topology.Topic("two", {{1, 2}}).Topic("three", {{0, 1, 2}});
   EXPECT_EQ(WhyNotStopped(*topology, k1), "it takes new replicas still");
@@ -136,7 +136,7 @@ TEST(RenewalTest, StopsWhenNobodyMissesIt) {
             "without its vote there is no majority: 1 other voters of 3 are caught up");
 }
 
-TEST(RenewalTest, AVoterGivesItsVoteToOneThatHasNone) {
+TEST(RenewalTest, WaitsForSubstituteVoter) {
   TestTopology topology({0, 1, 2, 3}, {0, 1, 2});
   topology.Cordon(1);
   EXPECT_EQ(WhyNotStopped(*topology, k1), "it votes until another broker does in its place");
@@ -144,7 +144,7 @@ TEST(RenewalTest, AVoterGivesItsVoteToOneThatHasNone) {
   EXPECT_EQ(WhyNotStopped(*topology, k1), "");
 }
 
-TEST(RenewalTest, DeletesVolumesThatNobodyCountsOn) {
+TEST(RenewalTest, DeletesVolumesOnlyWhenNoPartitionNeedsThem) {
   TestTopology topology({0, 1, 2});
   topology.Topic("three", {{0, 1, 2}});
   topology.Cordon(1);

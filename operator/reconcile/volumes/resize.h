@@ -1,6 +1,6 @@
-// How far the growth of a volume is, to its end: the claim asks for more, the storage grows, the file system
-// grows. Nothing has to be restarted where the storage driver can do it while the volume is in use; where the
-// file system waits for longer than that takes, its broker is restarted once. Pure.
+// Tracks the expansion of a volume. The claim requests more space, then the storage grows, and finally the
+// file system grows. No restart is needed if the storage driver supports online expansion. If the file system
+// resize stays pending for too long, the broker is restarted once to remount the volume.
 #pragma once
 
 #include <cstdint>
@@ -10,17 +10,19 @@
 
 namespace dohle::reconcile {
 
-// A kubelet looks at its volumes every minute or two.
+// The time to wait for an online file system resize. A kubelet checks its volumes every minute or two.
 inline constexpr int64_t kFileSystemPatienceMs = 5 * 60'000;
 
 struct ResizeProgress {
-  std::string reason;    // what is going on; "" if nothing is
-  std::string waits;     // for what, or what stands in its way
-  bool failed = false;   // it doesn't go on by itself
-  bool remount = false;  // its broker is to be restarted
+  std::string reason;    // A description of the change in progress, or "" if there is none.
+  std::string waits;     // The step that the change is waiting for, or the reason why it failed.
+  bool failed = false;   // True if the change needs manual intervention.
+  bool remount = false;  // True if the broker must be restarted to remount the volume.
 };
 
-// `mounted_ms`: since when there is the Pod that has it mounted; 0 = there is none, or unknown.
+// Returns the progress of a resize of `claim`, or the failure of a VolumeAttributesClass change. `mounted_ms`
+// is the creation time of the Pod that mounts the claim, or 0 if there is no Pod or the time is unknown. Both
+// times are wall-clock times.
 ResizeProgress ProgressOf(const Claim& claim, int64_t mounted_ms, int64_t now_ms);
 
 }  // namespace dohle::reconcile

@@ -12,7 +12,7 @@ namespace {
 constexpr int64_t kThen = 1'767'225'600'000;
 constexpr int64_t kMinute = 60'000;
 
-// A claim that has 10Gi and asks for 20Gi, with that condition since then.
+// Returns a claim with a capacity of 10Gi that requests 20Gi and has the given conditions.
 Claim Growing(const std::string& conditions = "[]", const std::string& allocated = "") {
   return TestClaim("20Gi", fmt::format(R"({{"status":{{"capacity":{{"storage":"10Gi"}},"conditions":{},
                      "allocatedResourceStatuses":{{"storage":"{}"}}}}}})",
@@ -29,9 +29,9 @@ std::string Progress(const Claim& claim, int64_t mounted_ms, int64_t now_ms) {
                      progress.remount ? " (remount)" : "");
 }
 
-TEST(ResizeTest, NothingIsToldOfVolumesThatHaveWhatTheyAskFor) {
+TEST(ResizeTest, ReportsNothingWithoutResize) {
   EXPECT_EQ(Progress(TestClaim("10Gi"), kThen, kThen), " | ");
-  // It isn't bound yet, or what is told is of a resize that is over.
+  // These claims are not bound yet, or have a condition from a completed resize.
   EXPECT_EQ(Progress(TestClaim("10Gi", R"({"status":null})"), kThen, kThen), " | ");
   EXPECT_EQ(Progress(TestClaim("10Gi", fmt::format(R"({{"status":{{"conditions":{}}}}})",
                                                    Condition("ControllerResizeError", "no"))),
@@ -48,7 +48,7 @@ TEST(ResizeTest, TheStorageGrowsThenTheFileSystem) {
             "it grows from 10Gi to 20Gi | the storage has grown, and its file system grows next");
 }
 
-TEST(ResizeTest, AFileSystemThatWaitsForLongIsMountedAnewOnce) {
+TEST(ResizeTest, RemountsOnceWhenFileSystemResizeStalls) {
   const Claim claim = Growing(Condition("FileSystemResizePending"));
   EXPECT_EQ(
       Progress(claim, kThen - 1, kThen + 5 * kMinute),
@@ -64,7 +64,7 @@ TEST(ResizeTest, AFileSystemThatWaitsForLongIsMountedAnewOnce) {
             "events of the claim and the log of its storage driver (failed)");
 }
 
-TEST(ResizeTest, WhatTheStorageRefusesIsTold) {
+TEST(ResizeTest, ReportsStorageErrors) {
   EXPECT_EQ(Progress(Growing(Condition("ControllerResizeError", "quota exceeded")), kThen, kThen),
             "it grows from 10Gi to 20Gi | the storage can't grow: quota exceeded (failed)");
   EXPECT_EQ(Progress(Growing("[]", "ControllerResizeInfeasible"), kThen, kThen),

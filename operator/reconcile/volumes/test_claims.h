@@ -1,4 +1,4 @@
-// Claims for tests, as an API server tells them.
+// Builds claims for tests from JSON like that of an API server.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -9,7 +9,7 @@
 
 namespace dohle::reconcile {
 
-// `more` is merged into what a claim of `size` looks like that has all that it asks for.
+// Returns a bound claim whose request and capacity are `size`. `more` is a JSON merge patch for the claim.
 inline Claim TestClaim(const std::string& size, const std::string& more = "{}") {
   k8s::Json body = {
       {"apiVersion", "v1"},

@@ -11,7 +11,7 @@ namespace dohle::reconcile {
 namespace {
 
 constexpr int64_t kMebibyte = 1 << 20;
-// A file system is a bit smaller than its volume; one that is larger isn't on it alone.
+// A file system is slightly smaller than its volume. If it is larger by this factor, it must be shared.
 constexpr double kOwnFileSystem = 1.05;
 
 std::string Percent(const VolumeUse& use) {
@@ -23,7 +23,8 @@ bool Above(const VolumeUse& use, double of_bytes, int32_t percent) {
   return static_cast<double>(use.used_bytes) * 100 >= of_bytes * percent;
 }
 
-// As many steps as it takes to be below the threshold again, as some storage can be resized once in hours.
+// Takes as many steps at once as are needed to get below the threshold, because some storage can only be
+// resized once every few hours.
 int64_t NextSize(int64_t from, const api::AutoGrow& grow, const VolumeUse& use, int64_t most) {
   const double share = static_cast<double>(use.of_bytes) / static_cast<double>(from);
   auto size = static_cast<double>(from);
@@ -37,7 +38,7 @@ int64_t NextSize(int64_t from, const api::AutoGrow& grow, const VolumeUse& use, 
 
 void GrowIfFull(const api::AutoGrow& grow, const Claim& claim, const VolumeUse& use, VolumeSize* size) {
   if (use.used_bytes < 0 || use.of_bytes <= 0 || claim.requested <= 0) return;
-  // What was decided last comes first.
+  // Let the previous resize finish first.
   if (claim.grows() || claim.capacity < 0 || size->bytes > claim.requested) return;
   if (!Above(use, static_cast<double>(use.of_bytes), grow.when_used_percent)) return;
   const int64_t most = api::ParseQuantity(grow.max_size).value_or(0);
@@ -68,7 +69,8 @@ VolumeUse UseOf(const LogDirPlace& log_dir, const Claim& claim) {
 
 const LogDirPlace* FindLogDir(const BrokerPlace& broker, const std::string& volume,
                               const std::string& claim) {
-  // In Kubernetes it is mounted as kDataMountPath/VOLUME; without it is where the claim's directory is.
+  // On Kubernetes, the volume is mounted at kDataMountPath/VOLUME. In local mode, it is a directory named
+  // after the claim.
   const std::string ends[] = {fmt::format("{}/{}/log", resources::kDataMountPath, volume),
                               fmt::format("/{}/log", claim)};
   for (const LogDirPlace& dir : broker.log_dirs) {
@@ -91,7 +93,7 @@ VolumeSize SizeOf(const api::StorageVolume& volume, const std::optional<api::Aut
   const int64_t wanted = NewSize(volume, grow, claim.grown);
   size.bytes = std::max(wanted, claim.requested);
   if (claim.requested > wanted) {
-    // Asked for less than before, of the spec or of the limit; else it was somebody else.
+    // Shrink only if the size or the limit in the spec was lowered. Otherwise the claim was enlarged by hand.
     const bool limited = claim.grown > most;
     size.shrinks = claim.asked > size.asked || limited;
     if (size.shrinks) {

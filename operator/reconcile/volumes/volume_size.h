@@ -1,7 +1,8 @@
-// How large the volume behind a claim shall be: what the spec asks for at least, more once it has got full,
-// never more than the limit. Pure; what was decided before is read from the claim, so that it stays decided.
+// Computes the size that a claim should request. The size is at least the one in the spec. With autoGrow, it
+// increases when the volume gets full, up to autoGrow.maxSize. A claim that was enlarged outside the operator
+// keeps its size.
 //
-// A claim that somebody else has made larger is left as it is.
+// The functions are pure. Earlier decisions are read from the claim's annotations, so they persist.
 #pragma once
 
 #include <cstdint>
@@ -14,31 +15,38 @@
 
 namespace dohle::reconcile {
 
+// The usage of a volume: `used_bytes` out of a total of `of_bytes`. Both are -1 if unknown.
 struct VolumeUse {
-  int64_t used_bytes = -1;  // -1: unknown
+  int64_t used_bytes = -1;
   int64_t of_bytes = -1;
 };
 
-// Of the log directory on the volume that `claim` has: its file system's figures, or, where that is shared
-// with others (a directory of the node), its replicas' bytes of what the claim asks for.
+// Returns the usage of the volume of `claim`, which holds `log_dir`. It normally uses the figures of the file
+// system. If the file system is shared, as with a directory on the Node, it compares the size of the replicas
+// with the capacity of the claim instead.
 VolumeUse UseOf(const LogDirPlace& log_dir, const Claim& claim);
 
-// The log directory on a volume; null if the broker doesn't tell of it.
+// Returns the log directory of `broker` on the volume named `volume`, whose claim is named `claim`. Returns
+// null if the broker did not report that directory.
 const LogDirPlace* FindLogDir(const BrokerPlace& broker, const std::string& volume, const std::string& claim);
 
 struct VolumeSize {
-  int64_t bytes = 0;     // what the claim shall ask for
-  int64_t asked = 0;     // kSizeAnnotation
-  int64_t grown = -1;    // kGrownAnnotation; -1 = none
-  std::string reason;    // a sentence: why it shall be more than it is
-  std::string limit;     // a sentence: why it doesn't grow though it is too full; "" if it isn't
-  bool shrinks = false;  // the spec asks for less than the claim was given: `bytes` is what it has
+  int64_t bytes = 0;   // The size that the claim should request.
+  int64_t asked = 0;   // The new value of kSizeAnnotation.
+  int64_t grown = -1;  // The new value of kGrownAnnotation, or -1 for none.
+  std::string reason;  // The reason why the claim must grow, or "" if it need not.
+  std::string limit;   // The reason why the volume cannot grow although it is too full, or "".
+  // True if the spec asks for less than the claim has. A claim cannot shrink, so `bytes` is its current
+  // request.
+  bool shrinks = false;
 };
 
-// What a volume made now would have, if it, or another broker's, was grown to that (-1: it wasn't).
+// Returns the size in bytes for a newly created volume. `grown` is the size to which this volume, or the same
+// volume of another broker, has been grown automatically, or -1 if it never was.
 int64_t NewSize(const api::StorageVolume& volume, const std::optional<api::AutoGrow>& grow, int64_t grown);
 
-// `grow` of the volume or of all; `use` as now. `volume.size` must be a quantity.
+// Returns the desired size of an existing claim. `grow` is the effective autoGrow setting of the volume, and
+// `use` is its current usage. `volume.size` must be a valid quantity.
 VolumeSize SizeOf(const api::StorageVolume& volume, const std::optional<api::AutoGrow>& grow,
                   const Claim& claim, const VolumeUse& use);
 

@@ -31,19 +31,19 @@ std::string Size(const std::string& spec_size, const Claim& claim, const std::st
   return text;
 }
 
-TEST(VolumeSizeTest, IsWhatTheSpecAsks) {
+TEST(VolumeSizeTest, FollowsSizeInSpec) {
   EXPECT_EQ(Size("10Gi", TestClaim("10Gi")), "10Gi (spec 10Gi)");
   EXPECT_EQ(Size("10240Mi", TestClaim("10Gi")), "10Gi (spec 10Gi)");
   EXPECT_EQ(Size("20Gi", TestClaim("10Gi")), "20Gi (spec 20Gi): it grows from 10Gi to 20Gi, as is asked");
   EXPECT_EQ(Size("5Gi", TestClaim("10Gi")), "10Gi (spec 10Gi) shrinks");
 }
 
-TEST(VolumeSizeTest, WhatSomebodyElseHasMadeLargerStaysSo) {
+TEST(VolumeSizeTest, KeepsManuallyEnlargedClaim) {
   const std::string by_hand = R"({"metadata":{"annotations":{"dohle.dev/size":"10Gi"}}})";
   EXPECT_EQ(Size("10Gi", TestClaim("30Gi", by_hand)), "30Gi (spec 10Gi)");
   EXPECT_EQ(Size("20Gi", TestClaim("30Gi", by_hand)), "30Gi (spec 20Gi)");
   EXPECT_EQ(Size("5Gi", TestClaim("30Gi", by_hand)), "30Gi (spec 10Gi) shrinks");
-  // Made before there was the annotation: nobody knows who.
+  // The claim is older than the annotation, so the origin of its size is unknown.
   const std::string no_annotation = R"({"metadata":{"annotations":null}})";
   EXPECT_EQ(Size("10Gi", TestClaim("30Gi", no_annotation)), "30Gi (spec 10Gi)");
 }
@@ -65,7 +65,7 @@ TEST(VolumeSizeTest, TakesAsManyStepsAsAreNeededAtOnce) {
       "%: it grows from 1Gi to 1600Mi, 40Gi at most");
 }
 
-TEST(VolumeSizeTest, WhatItHasGrownToIsKeptByTheClaim) {
+TEST(VolumeSizeTest, KeepsGrownSizeRecordedInClaim) {
   const std::string grown =
       R"({"metadata":{"annotations":{"dohle.dev/size":"10Gi","dohle.dev/grown":"13Gi"}}})";
   EXPECT_EQ(Size("10Gi", TestClaim("13Gi", grown), "40Gi", 5, 13), "13Gi (spec 10Gi, grown 13Gi)");
@@ -87,14 +87,14 @@ TEST(VolumeSizeTest, NeverGrowsAboveTheLimit) {
             "reached its limit of 10Gi: raise autoGrow.maxSize, or keep less");
 }
 
-TEST(VolumeSizeTest, DecidesNothingWhileAResizeIsUnderWay) {
+TEST(VolumeSizeTest, DoesNotGrowWhileResizeIsInProgress) {
   const std::string growing = R"({"status":{"capacity":{"storage":"8Gi"}}})";
   EXPECT_EQ(Size("10Gi", TestClaim("10Gi", growing), "40Gi", 7.9, 8), "10Gi (spec 10Gi)");
   const std::string unbound = R"({"status":{"capacity":null}})";
   EXPECT_EQ(Size("10Gi", TestClaim("10Gi", unbound), "40Gi", 10), "10Gi (spec 10Gi)");
 }
 
-TEST(VolumeSizeTest, AFileSystemThatIsSharedTellsNothingOfTheVolume) {
+TEST(VolumeSizeTest, IgnoresFiguresOfSharedFileSystem) {
   const Claim claim = TestClaim("10Gi");
   LogDirPlace dir{"/var/lib/dohle/data/log", true, 3 * kGibibyte, 9 * kGibibyte, 2 * kGibibyte};
   EXPECT_EQ(UseOf(dir, claim).used_bytes, 7 * kGibibyte);
