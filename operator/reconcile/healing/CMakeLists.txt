@@ -1,4 +1,4 @@
-# What ails brokers, and what is done about it. Pure.
+# Pure logic that detects broker failures and plans their repair.
 dohle_library(reconcile_healing
   SRCS heal_plan.cc heal_safety.cc heal_watch.cc
   DEPS base operator_api)

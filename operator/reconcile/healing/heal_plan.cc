@@ -72,7 +72,7 @@ class Planner {
            Fenced(broker.id) && broker.fenced_ms >= kHungMs;
   }
 
-  // One whose restart will end by itself.
+  // Returns true if the broker is restarting and is expected to become ready without intervention.
   static bool Returning(const HealBroker& broker) {
     if (!broker.wanted || broker.crash_looping || broker.stuck_pending || Stuck(broker)) return false;
     return broker.pod.empty() || broker.deleting || !broker.started;
@@ -129,7 +129,8 @@ class Planner {
                        [](const HealClaim& claim) { return claim.deleting; });
   }
 
-  // Why the disks of a broker aren't given up now; `awaited` tells whether that passes by itself.
+  // Returns why the broker's claims cannot be replaced now, or "" if they can. Sets `*awaited` to true if the
+  // obstacle is temporary.
   std::string WhyNotRefilled(const HealBroker& broker, const DiskTrouble& trouble, bool* awaited) const {
     *awaited = false;
     if (sight_.mode == api::HealingMode::kReport) return std::string(kReportOnly);
@@ -210,7 +211,7 @@ class Planner {
       step.object = claim->name;
       step.uid = claim->uid;
     }
-    // One that waits for a Node holds no claim.
+    // An unscheduled Pod does not block the deletion of a claim, so it need not be deleted.
     if (!broker.pod.empty() && !broker.deleting && !broker.node.empty())
       add(HealStep::Kind::kReplacePod).serves =
           broker.started && Place(broker.id) != nullptr && !Fenced(broker.id);

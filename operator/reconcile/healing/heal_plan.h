@@ -1,33 +1,36 @@
-// What ails the brokers of a Cluster, and what is done about it. Pure, and without memory: what is under way
-// is read from what is seen.
+// Detects failures of a Cluster's brokers and plans their repair. The functions are pure and derive all
+// progress from the observed state.
 //
-// Nothing here waits for the kubelet where the quorum knows better, and nothing believes a machine dead
-// because the quorum doesn't hear it: its process may still write.
+// The planner does not wait for the kubelet when the metadata quorum has better information. However, it
+// never assumes that a machine is dead just because its broker sends no heartbeats, since the process may
+// still be writing.
 //
-//   BrokerHung           the quorum hasn't heard it for kHungMs while its container runs and has been ready
-//                        once: it is restarted, one at a time, with back-off (heal_watch.h)
-//   DiskFailed           The broker exited with kDiskFailureExitCode, and all its claims are replaced. Or one
-//                        log directory is offline after an I/O error, and that claim is replaced.
-//   DataDamaged          The broker exited with kDamagedDataExitCode. This is only reported.
-//   VolumeUnwritable     A log directory is full or write-protected. This is only reported.
-//   RepeatedVolumeFailure  A claim would be replaced for the same cause as last time. This is only reported.
-//   VolumeLost           a claim has lost its PersistentVolume: it is replaced
-//   NodeLost             no Node takes its Pod because of its volumes, which are on a Node's own disks, and
-//                        that Node is gone or out of service: they are replaced
-//   PodStuckTerminating  its Pod should have been gone for kStuckMs: it is deleted by force if its Node is
-//                        gone or out of service
+// The planner reports these conditions:
+// - BrokerHung: The broker has been fenced for kHungMs, although its container is running and was ready
+//   before. Such brokers are restarted one at a time, with back-off (see heal_watch.h).
+// - DiskFailed: The broker exited with kDiskFailureExitCode, and all its claims are replaced. Or one log
+//   directory is offline after an I/O error, and that claim is replaced.
+// - DataDamaged: The broker exited with kDamagedDataExitCode. This is only reported.
+// - VolumeUnwritable: A log directory is full or write-protected. This is only reported.
+// - RepeatedVolumeFailure: A claim would be replaced for the same cause as last time. This is only reported.
+// - VolumeLost: A claim has lost its PersistentVolume. The claim is replaced.
+// - NodeLost: The Pod cannot be scheduled, because its volumes are local to a Node that was deleted or is out
+//   of service. The claims are replaced.
+// - PodStuckTerminating: The Pod is kStuckMs past its deletion deadline. It is force-deleted if its Node was
+//   deleted or is out of service.
 //
-// A claim is replaced by being deleted with the Pod that uses it; the broker comes up with an empty one,
-// under its old id, and fetches what it had from the others. With the first claim all go: a broker doesn't
-// format a new metadata directory beside old ones. Before, healing waits for
-// spec.healing.replaceAfterSeconds, for what isn't lost may come back; and what heal_safety.h forbids is only
-// reported.
+// To replace a claim, the operator deletes it together with its Pod. The broker then starts with its old ID
+// on an empty volume and copies its replicas from the other brokers. If the first claim is replaced, all
+// others are replaced too, because a broker does not format a new metadata directory next to old log
+// directories. Healing first waits for spec.healing.replaceAfterSeconds, because the volume may come back. A
+// replacement that heal_safety.h forbids is only reported.
 //
-// A Pod is deleted by force only where Kubernetes itself would do it. Then nothing says any more that its
-// processes have ended, and another Pod may mount the volume: with ReadWriteOnce two Pods on one node may,
-// and a volume in the network is detached by force from a Node that doesn't answer. ReadWriteOncePod doesn't
-// help: the scheduler holds it by counting Pods, and a Pod deleted by force counts no more. So somebody has
-// to know that the machine is off: whoever removed its Node, or gave it the taint out-of-service.
+// A Pod is force-deleted only when Kubernetes itself would do so. After a forced deletion, nothing guarantees
+// that its processes have ended, and another Pod may mount the volume. ReadWriteOnce allows two Pods on the
+// same Node, and a network volume is forcibly detached from an unresponsive Node. ReadWriteOncePod does not
+// help, because the scheduler enforces it by counting Pods, and a force-deleted Pod no longer counts. An
+// administrator must therefore confirm that the machine is off, by deleting its Node or by adding the
+// out-of-service taint.
 #pragma once
 
 #include <cstdint>
@@ -38,10 +41,13 @@
 
 namespace dohle::reconcile {
 
-// Beyond broker.session.timeout.ms, after which the quorum fences a broker that is silent.
+// The time for which a running broker must be fenced to count as hung. This comes on top of
+// broker.session.timeout.ms, after which the controller fences a broker that sends no heartbeats.
 inline constexpr int64_t kHungMs = 15'000;
-// What a broker that hangs gets to stop: it leads nothing, and may not even hear the signal.
+// The termination grace period for a hung broker. It is short, because the broker leads no partitions and may
+// not even handle the signal.
 inline constexpr int64_t kHungGraceSeconds = 5;
+// The time for which a terminating Pod must be past its deletion deadline to count as stuck.
 inline constexpr int64_t kStuckMs = 30'000;
 
 // These exit codes are defined in broker/main.cc. Older brokers use the first one for I/O errors too, so it
@@ -49,43 +55,47 @@ inline constexpr int64_t kStuckMs = 30'000;
 inline constexpr int64_t kDamagedDataExitCode = 3;
 inline constexpr int64_t kDiskFailureExitCode = 4;
 
+// One repair action. A blocked step is only reported.
 struct HealStep {
   enum class Kind { kRestartPod, kForceDeletePod, kDeleteClaim, kReplacePod };
   Kind kind = Kind::kRestartPod;
   NodeId broker = kNoNode;
-  std::string object, uid;  // a Pod, or a claim
-  bool serves = false;      // kReplacePod: its broker does, from what it still has
-  std::string reason;       // a sentence with the figures
+  std::string object, uid;  // The name and the UID of the Pod or claim to delete.
+  bool serves = false;      // For kReplacePod, true if the broker still serves from its remaining volumes.
+  std::string reason;       // A sentence that explains why the step is needed.
   std::string cause;        // DiskTrouble::cause if the step belongs to the replacement of a volume.
-  std::string blocked_by;   // "" = it is taken now
-  bool awaited = false;     // what blocks it passes by itself
+  std::string blocked_by;   // The reason why the step cannot be taken now, or "" if it can.
+  bool awaited = false;     // True if the obstacle is temporary, and false if the user has to act.
 
   bool blocked() const { return !blocked_by.empty(); }
 };
 
-// What a condition says.
+// The reason and the message for a status condition.
 struct Ailment {
-  std::string reason;  // CamelCase
+  std::string reason;  // A CamelCase word.
   std::string message;
 };
 
 struct HealPlan {
-  std::vector<HealStep> steps;    // by broker
-  std::vector<Ailment> ailments;  // the gravest first
+  std::vector<HealStep> steps;    // Ordered by broker.
+  std::vector<Ailment> ailments;  // Ordered by broker.
 };
 
-// Durations in the sentences are rounded down to few values, as the status says what stands here: it isn't to
-// be written anew each second.
+// Returns the repair steps and the conditions to report. Durations in the messages are rounded down to a few
+// fixed values, so that the status is not rewritten every second.
 HealPlan PlanHealing(const HealSight& sight);
 
-// Those that are to be replaced, and why; none if the broker's disks are well.
+// The claims of one broker that need to be replaced, and the reason.
 struct DiskTrouble {
-  std::string ailment;   // CamelCase
-  std::string sentence;  // what is seen
+  std::string ailment;   // The CamelCase reason of the condition.
+  std::string sentence;  // A description of the observed failure.
   std::string cause;     // The ailment, followed by the name of the Node for NodeLost. It has no spaces.
+  // Pointers into HealBroker::claims.
   std::vector<const HealClaim*> claims;
-  bool everything = false;  // all that the broker has
+  bool everything = false;  // True if all claims of the broker are replaced.
 };
+// Returns the claims of `broker` that need to be replaced. The list is empty if its disks are healthy.
+// `broker` must outlive the result.
 DiskTrouble DiskTroubleOf(const HealBroker& broker);
 
 }  // namespace dohle::reconcile

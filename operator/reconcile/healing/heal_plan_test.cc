@@ -1,4 +1,5 @@
-// The cases in testdata/heal_plan.txt (test_plan_cases.h); a scene is a sight (test_sight.h).
+// Runs the golden cases in testdata/heal_plan.txt. See test_plan_cases.h for the file format and test_sight.h
+// for the syntax of the input.
 #include "operator/reconcile/healing/heal_plan.h"
 
 #include <gtest/gtest.h>
@@ -11,7 +12,7 @@
 namespace dohle::reconcile {
 namespace {
 
-TEST(HealPlanTest, AsInTheFile) {
+TEST(HealPlanTest, MatchesGoldenFile) {
   CheckPlanCases(DOHLE_TESTDATA "/heal_plan.txt", [](const PlanCase& one) {
     const SightText text(one.scene);
     const HealPlan plan = PlanHealing(text.sight());

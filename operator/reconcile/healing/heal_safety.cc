@@ -17,7 +17,7 @@ bool Serves(const Topology& topology, NodeId id) {
                      [&](const BrokerPlace& broker) { return broker.id == id && !broker.fenced; });
 }
 
-// Why this one can't do without the broker's replica; "" if it can.
+// Returns why `partition` cannot afford to lose its replica on `broker`, or "" if it can.
 std::string WhyNeeded(const Topology& topology, const PartitionPlace& partition, NodeId broker) {
   const auto others = std::count_if(partition.in_sync.begin(), partition.in_sync.end(),
                                     [&](NodeId id) { return id != broker && Serves(topology, id); });

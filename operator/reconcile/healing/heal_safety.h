@@ -1,4 +1,4 @@
-// What must not be lost by healing. Pure.
+// Pure safety checks that keep healing from losing data or the metadata quorum.
 #pragma once
 
 #include <string>
@@ -7,22 +7,28 @@
 
 namespace dohle::reconcile {
 
-// Why a broker that the quorum doesn't hear can't be restarted now, a sentence; "" if it can. Its partitions
-// are led by others already, or have no other in-sync replica and can only win. But if it votes, the other
-// voters must be a majority that is caught up: else its vote may be all that the quorum still has.
+// Returns why the fenced `broker` cannot be restarted now, or "" if it can. A restart never harms its
+// partitions, because they either have another leader already or have no other in-sync replica. However, if
+// the broker is a voter, the other caught-up voters must form a majority, because the quorum may still depend
+// on its vote.
 std::string WhyNoRestart(const Topology& topology, NodeId broker);
 
+// The data that a replacement discards.
 enum class Emptied {
-  kDirectory,  // one of its log directories, which it serves nothing from any more
-  kBroker,     // all that it has, the metadata log with its vote too
+  kDirectory,  // One log directory, which is already offline.
+  kBroker,     // All data of the broker, including its metadata log and its quorum state.
 };
 
-// Why what a broker has on its disk can't be given up, a sentence; "" if it can. Each partition that loses a
-// replica by that must keep an in-sync one on a broker that serves, and as many as its min.insync.replicas
-// says, unless so many aren't left by its number of replicas. Replicas that a broker of Emptied::kDirectory
-// has in sync lie elsewhere on it. A voter goes only while the others are a majority that is caught up, and
-// only from a quorum whose voters can change (KIP-853): it comes back as another voter, and never as one that
-// has forgotten what it voted for.
+// Returns why the data of `broker` cannot be discarded, or "" if it can.
+//
+// Each partition that loses a replica must keep at least one in-sync replica on an unfenced broker. It must
+// also keep min.insync.replicas of them, or all remaining replicas if there are fewer. For
+// Emptied::kDirectory, replicas of the broker that are still in sync are assumed to be in its other
+// directories.
+//
+// The data of a voter may be discarded only if the other caught-up voters form a majority and the quorum is
+// dynamic (KIP-853). The node then returns as a new voter, and never as an old one that has forgotten its
+// votes.
 std::string WhyNotEmptied(const Topology& topology, NodeId broker, Emptied emptied);
 
 }  // namespace dohle::reconcile

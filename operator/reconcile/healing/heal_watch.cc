@@ -26,7 +26,7 @@ void HealWatch::Look(int64_t now_ms, HealSight* sight) {
     if (!same_pod || broker.restarts != seen.restarts) broker.silent_since_ms = -1;
     broker.pod_uid = seen.pod_uid;
     broker.restarts = seen.restarts;
-    // While nobody tells, nothing is known.
+    // Without a topology, the fencing state is unknown, so the timer is left as it is.
     if (sight->topology != nullptr) {
       const bool silent = seen.running && seen.started && IsFenced(*sight, seen.id);
       if (!silent) {

@@ -1,5 +1,8 @@
-// What healing has to remember of a Cluster: since when a broker isn't heard, and when it was restarted for
-// that. One for each Cluster, one executor. An operator that starts anew gives each broker that time again.
+// The state that healing keeps between reconcile passes: how long each broker has been fenced or has had
+// unusable claims, and when it was last restarted. The state is only in memory, so all timers start again
+// when the operator restarts.
+//
+// Use one HealWatch for each Cluster. It is not thread-safe and must be used on one executor.
 #pragma once
 
 #include <cstdint>
@@ -12,28 +15,29 @@ namespace dohle::reconcile {
 
 class HealWatch {
  public:
-  // What lies between two sightings that tell of the same silence, at most.
+  // If two observations are further apart than this, the timer of a fenced broker starts again.
   static constexpr int64_t kGapMs = 45'000;
-  // Between two restarts; doubles with each.
+  // The minimum time between two restarts of a broker. It doubles with each restart, up to kMaxBackOffMs.
   static constexpr int64_t kFirstBackOffMs = 60'000;
   static constexpr int64_t kMaxBackOffMs = 30 * 60'000;
-  // A broker that went well for so long begins with the first again.
+  // The back-off is reset when a broker has needed no restart for this long.
   static constexpr int64_t kForgetMs = 60 * 60'000;
 
-  // Fills in unusable_ms, fenced_ms, healed and back_off_ms of all brokers. `now_ms`: any clock that only
-  // goes forward.
+  // Records an observation and sets unusable_ms, fenced_ms, healed and back_off_ms for all brokers in
+  // `sight`. `now_ms` may come from any monotonic clock.
   void Look(int64_t now_ms, HealSight* sight);
-  // What is about to be done: what is seen next tells whether it was.
+  // Records the restarts that `plan` is about to perform. A restart only counts once the next observation
+  // shows that the Pod was deleted.
   void Note(const HealPlan& plan);
 
  private:
   struct Broker {
     std::string pod_uid;
-    int64_t restarts = 0;  // of its container
+    int64_t restarts = 0;  // The restart count of the container.
     int64_t silent_since_ms = -1, silent_seen_ms = -1;
-    std::string unusable;  // uids of claims
+    std::string unusable;  // The UIDs of the unusable claims.
     int64_t unusable_since_ms = -1;
-    bool restarting = false;  // that Pod, by us
+    bool restarting = false;  // True if the operator is about to restart this Pod.
     int32_t healed = 0;
     int64_t healed_ms = 0;
   };

@@ -18,7 +18,7 @@ class HealWatchTest : public ::testing::Test {
     topology_.quorum.leader = NodeId(1);
   }
   HealBroker& broker() { return sight_.brokers.front(); }
-  // For how long it has been silent, in seconds.
+  // Advances the clock, runs the planner, and returns how many seconds the broker has been fenced.
   int64_t After(int64_t seconds) {
     now_ms_ += seconds * 1000;
     watch_.Look(now_ms_, &sight_);
@@ -41,7 +41,7 @@ class HealWatchTest : public ::testing::Test {
   int64_t now_ms_ = 0;
 };
 
-TEST_F(HealWatchTest, CountsAsLongAsItIsSilent) {
+TEST_F(HealWatchTest, MeasuresTimeWhileBrokerIsFenced) {
   EXPECT_EQ(After(1), 0);
   EXPECT_EQ(After(14), 14);
   EXPECT_FALSE(Restarts());
@@ -54,7 +54,7 @@ TEST_F(HealWatchTest, CountsAsLongAsItIsSilent) {
   EXPECT_EQ(After(1), 0);
 }
 
-TEST_F(HealWatchTest, AnotherProcessBeginsAnew) {
+TEST_F(HealWatchTest, ResetsTimerForNewProcess) {
   After(1);
   EXPECT_EQ(After(10), 10);
   broker().restarts = 1;
@@ -66,7 +66,7 @@ TEST_F(HealWatchTest, AnotherProcessBeginsAnew) {
   EXPECT_EQ(After(10), 0) << "it starts: nobody expects to hear it";
 }
 
-TEST_F(HealWatchTest, WhatNobodySawIsNotCounted) {
+TEST_F(HealWatchTest, ResetsTimerAfterGapInObservations) {
   After(1);
   EXPECT_EQ(After(10), 10);
   sight_.topology = nullptr;
@@ -99,7 +99,7 @@ TEST_F(HealWatchTest, EachRestartWaitsLonger) {
   EXPECT_FALSE(Restarts());
   After(40);
   EXPECT_TRUE(Restarts());
-  // Somebody else restarts it before it is done here.
+  // A restart that the operator did not plan is not counted.
   topology_.brokers.front().fenced = false;
   After(1);
   EXPECT_FALSE(Restarts());

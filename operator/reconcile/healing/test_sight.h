@@ -1,20 +1,21 @@
-// Sights of healing as text, for tests:
+// Parses the input of the healing planner from text, for tests. Each line has one of these forms:
 //
-//   mode Report
-//   after 300                               replaceAfterSeconds
-//   broker 1 node=notready overdue=40       what is said of it is otherwise than well
-//   claims 1 lost ok/failed                 a word for each claim of broker 1: ok, lost, failed, going (is
-//   being
-//                                           deleted), gone (its Node is), off; several with + between them
-//   topic t min=2: 0,1,2/0,2 1,2 3/3!       replicas/in sync, for each partition; with ! it has no leader
-//   quorum leader=0 voters=0,1,2 behind=1
-//   nobody tells
+// - `mode Report` sets the healing mode.
+// - `after 300` sets replaceAfterSeconds.
+// - `broker 1 node=notready overdue=40` adds a broker that is healthy except for the listed attributes.
+// - `claims 1 lost ok failed` describes the claims of broker 1, with one word for each claim.
+// - `topic t min=2: 0,1,2/0,2 1,2 3/3!` adds a topic. Each partition is written as REPLICAS or REPLICAS/ISR,
+//   and a trailing `!` means that it has no leader.
+// - `quorum leader=0 voters=0,1,2 behind=1` describes the quorum. The word `fixed` makes it static.
+// - `nobody tells` means that the Kafka cluster could not be observed.
 //
-// A claim may also be `unwritable`, or `replaced` if its predecessor was replaced after a disk failure.
+// The states of a claim are ok, lost, failed, unwritable, going (it is being deleted), gone (its Node was
+// deleted), off (its Node is out of service) and replaced (its predecessor was replaced after a disk
+// failure). Several states can be joined with `+`.
 //
-// Words of a broker: nopod, unwanted, starting, pending, ready (not running: `pending`), crash, deleting,
-// overdue=S (deleting, too), node=gone|notready|off|unknown, fenced=S, unregistered, healed=N, backoff=S,
-// damaged, diskfailed, unusable=S, affinity (no Node takes it because of its volumes).
+// The attributes of a broker are nopod, unwanted, starting, pending, crash, deleting, overdue=S (which
+// implies deleting), node=gone|notready|off|unknown, fenced=S, unregistered, healed=N, backoff=S, damaged,
+// diskfailed, unusable=S and affinity (the Pod cannot be scheduled because of its volumes). S is in seconds.
 #pragma once
 
 #include <fmt/core.h>
