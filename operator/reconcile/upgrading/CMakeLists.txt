@@ -1,4 +1,4 @@
-# What version a Cluster's brokers run, and what they may do together. Pure.
+# Pure functions that choose the image of a Cluster's brokers and its feature levels.
 dohle_library(reconcile_upgrading
   SRCS broker_image.cc upgrade_plan.cc
   DEPS operator_api)

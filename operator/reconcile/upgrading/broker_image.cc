@@ -8,7 +8,7 @@ std::string ImageToRun(const ImageWishes& wishes, const std::vector<RunningBroke
   if (!wishes.asked.empty()) return wishes.asked;
   if (wishes.follows) return wishes.operators;
   if (!wishes.proven.empty()) return wishes.proven;
-  // Made by an operator that didn't tell.
+  // The Cluster may have been created by an older operator that did not record the image.
   const auto serves = std::find_if(brokers.begin(), brokers.end(), [](const RunningBroker& broker) {
     return broker.ready && !broker.image.empty();
   });

@@ -1,8 +1,8 @@
-// Which image a Cluster's brokers run. Pure.
+// Pure functions that choose the image of a Cluster's brokers.
 //
-// A Cluster that names none keeps the one that it runs when the operator comes with another: to upgrade the
-// operator restarts nobody. Which one that is stands in its status, and is the last that all of its brokers
-// ran and were ready with: an image that doesn't work is got rid of by naming none again.
+// A Cluster without spec.image keeps its current image when the operator's default image changes, so that an
+// upgrade of the operator restarts no broker. The status records the "proven" image, which is the last one
+// with which all brokers were ready. A user can therefore roll back a broken image by removing spec.image.
 #pragma once
 
 #include <string>
@@ -12,22 +12,25 @@ namespace dohle::reconcile {
 
 struct RunningBroker {
   int32_t id = 0;
-  std::string image;    // of its Pod; "" = it has none
-  std::string version;  // that its program tells; "" = unknown
+  std::string image;    // The image of the broker's Pod, or "" if there is no Pod.
+  std::string version;  // The version that the broker reports, or "" if unknown.
   bool ready = false;
 };
 
+// The possible sources of the image.
 struct ImageWishes {
-  std::string asked;      // spec.image; "" = none
-  bool follows = false;   // spec.upgrade.defaultImage: Follow
-  std::string proven;     // status.upgrade.image; "" = none yet, or its operator didn't tell
-  std::string operators;  // what the operator came with; never ""
+  std::string asked;      // spec.image, or "" if it is not set.
+  bool follows = false;   // True if spec.upgrade.defaultImage is Follow.
+  std::string proven;     // status.upgrade.image, or "" if no image has been recorded.
+  std::string operators;  // The operator's default image. It is never empty.
 };
 
-// That new Pods get; another than theirs restarts brokers.
+// Returns the image for new Pods. Brokers that run a different image are restarted. The order of precedence
+// is spec.image, the operator's default if the Cluster follows it, the proven image, the image of any ready
+// broker, and finally the operator's default.
 std::string ImageToRun(const ImageWishes& wishes, const std::vector<RunningBroker>& brokers);
 
-// The one that all of them run, being ready; "" if there is none.
+// Returns the common image if all brokers are ready and run the same one. Otherwise returns "".
 std::string ProvenImage(const std::vector<RunningBroker>& brokers);
 
 }  // namespace dohle::reconcile

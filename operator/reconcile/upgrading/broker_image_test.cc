@@ -7,7 +7,7 @@ namespace {
 
 RunningBroker Broker(const std::string& image, bool ready = true) { return {0, image, "", ready}; }
 
-TEST(BrokerImageTest, WhatIsAskedForIsRun) {
+TEST(BrokerImageTest, PrefersImageFromSpec) {
   EXPECT_EQ(ImageToRun({"asked", false, "proven", "operators"}, {Broker("running")}), "asked");
   EXPECT_EQ(ImageToRun({"asked", true, "proven", "operators"}, {}), "asked");
 }
@@ -17,13 +17,13 @@ TEST(BrokerImageTest, ANewClusterGetsTheOperatorsImage) {
   EXPECT_EQ(ImageToRun({"", false, "", "operators"}, {Broker("broken", false)}), "operators");
 }
 
-TEST(BrokerImageTest, AnotherOperatorChangesNothingUnlessItIsFollowed) {
+TEST(BrokerImageTest, KeepsProvenImageUnlessFollowingOperator) {
   EXPECT_EQ(ImageToRun({"", false, "proven", "operators"}, {Broker("proven")}), "proven");
   EXPECT_EQ(ImageToRun({"", false, "proven", "operators"}, {}), "proven") << "hibernated";
   EXPECT_EQ(ImageToRun({"", true, "proven", "operators"}, {Broker("proven")}), "operators");
 }
 
-TEST(BrokerImageTest, AClusterOfAnOperatorThatDidNotTellKeepsWhatServes) {
+TEST(BrokerImageTest, KeepsImageOfReadyBrokerIfNoneIsRecorded) {
   EXPECT_EQ(ImageToRun({"", false, "", "operators"}, {Broker("", false), Broker("running")}), "running");
 }
 

@@ -13,7 +13,8 @@ namespace dohle::reconcile {
 namespace {
 
 constexpr const char* kEligibleLeaders = "eligible.leader.replicas.version";
-constexpr int16_t kEligibleLeadersByDefault = 26;  // of metadata.version: 4.1-IV0
+// The metadata.version (4.1-IV0) from which new clusters enable eligible leader replicas.
+constexpr int16_t kEligibleLeadersByDefault = 26;
 
 int16_t LevelIn(const api::StringPairs& levels, std::string_view feature) {
   int16_t level = 0;
@@ -23,7 +24,7 @@ int16_t LevelIn(const api::StringPairs& levels, std::string_view feature) {
   return level;
 }
 
-// What all brokers run, being ready; nothing if they don't run the same.
+// Returns one of the brokers if all are ready and run the same image and version. Otherwise returns null.
 const RunningBroker* Common(const std::vector<RunningBroker>& brokers) {
   if (brokers.empty()) return nullptr;
   const RunningBroker& first = brokers.front();
@@ -33,7 +34,7 @@ const RunningBroker* Common(const std::vector<RunningBroker>& brokers) {
   return same ? &first : nullptr;
 }
 
-// Brokers that don't tell their version are known by their image.
+// The image identifies brokers that do not report their version.
 std::string VersionName(const api::UpgradeStatus& status) {
   return status.version.empty() ? status.image : status.version;
 }
@@ -60,7 +61,7 @@ FeatureLevels ToRaise(const Features& features) {
   return levels;
 }
 
-// FNV-1a: an id to be typed, no secret.
+// Hashes the plan with FNV-1a. The ID only has to be short enough to type, and it is not a secret.
 std::string PlanId(const api::UpgradeStatus& status, const FeatureLevels& levels) {
   std::string text = VersionName(status);
   for (const auto& [name, level] : levels) text += fmt::format(" {}={}", name, level);

@@ -1,13 +1,15 @@
-// How a Cluster comes to another version: its brokers are restarted with it (rolling/), run it for a while,
-// and then its feature levels (KIP-584) are raised to what that version has for new clusters. Until then
-// brokers can go back to the version before, after that only as far as a version serves the levels that are
-// in force. Pure, and without memory of its own: what has to be remembered stands in status.upgrade.
+// Plans the upgrade of a Cluster. The brokers are first restarted with the new image (see rolling/) and run
+// it for a soak period. Then the feature levels (KIP-584) are raised to that version's defaults for new
+// clusters. Until then, the brokers can return to the previous version. Afterwards they can only return to a
+// version that supports the finalized levels.
 //
-// Levels are raised once for each version: who lowers one by hand afterwards isn't contradicted.
+// Levels are raised once per version. If a user lowers one afterwards, the operator does not raise it again.
 //
-// What a version serves is known of those that ran: each image that all brokers ran is recorded with the
-// levels that its brokers told. Of an image that never ran nothing is known before its first broker starts;
-// one that serves too little doesn't start then, and the roll halts.
+// The operator knows the supported levels only for images that have run. It records each image that all
+// brokers ran, together with the levels that they reported. If an unknown image does not support the
+// finalized levels, its first broker fails to start, and the rolling restart halts.
+//
+// The functions are pure. All state is kept in status.upgrade.
 #pragma once
 
 #include <cstdint>
@@ -22,14 +24,15 @@
 
 namespace dohle::reconcile {
 
+// The observed state that PlanUpgrade() works on.
 struct UpgradeSight {
-  int64_t now_ms = 0;  // wall clock
+  int64_t now_ms = 0;  // The wall-clock time.
   std::vector<RunningBroker> brokers;
-  bool restarting = false;     // brokers are to be restarted
-  int64_t well_since_ms = -1;  // since when nothing is wrong with the Cluster; -1 = something is
-  Features features;           // empty = unknown
+  bool restarting = false;     // True if some brokers still need a restart.
+  int64_t well_since_ms = -1;  // The time since which the Cluster has been healthy, or -1 if it is not.
+  Features features;           // Empty if unknown.
   api::Upgrade spec;
-  std::string approved;  // the id of a plan
+  std::string approved;  // The ID of the plan that the user has approved.
 };
 
 inline constexpr const char* kMetadataVersion = "metadata.version";
@@ -37,19 +40,22 @@ inline constexpr const char* kMetadataVersion = "metadata.version";
 using FeatureLevels = std::map<std::string, int16_t>;
 
 struct UpgradePlan {
+  // The new value of status.upgrade.
   api::UpgradeStatus status;
-  FeatureLevels raise;     // to these, by name; empty: there is nothing to raise
-  std::string reason;      // a sentence with the figures
-  std::string blocked_by;  // a sentence; "" = now
+  FeatureLevels raise;     // The features to raise and their target levels. It may be empty.
+  std::string reason;      // A sentence that describes the change of levels.
+  std::string blocked_by;  // The reason why the levels cannot be raised yet, or "" if they can be raised now.
 };
 
-// `before`: status.upgrade as it is.
+// Returns the new upgrade status and the levels to raise. `before` is the current status.upgrade.
 UpgradePlan PlanUpgrade(const UpgradeSight& sight, const api::UpgradeStatus& before);
 
-// What brokers of the version that told `features` have in new clusters, as far as it is known here.
+// Returns the levels that a new cluster would get from the broker version that reported `features`. Only
+// metadata.version and eligible.leader.replicas.version are covered.
 FeatureLevels LevelsOfNewClusters(const Features& features);
 
-// Why brokers can't run that image: a sentence with what to do; "" = nothing is known against it.
+// Checks whether `image` is known not to support the finalized feature levels. Returns a sentence that
+// explains the problem and its remedy, or "" if no problem is known.
 std::string WhyNotImage(const std::string& image, const api::UpgradeStatus& status);
 
 }  // namespace dohle::reconcile

@@ -9,7 +9,7 @@ namespace {
 constexpr int64_t kHour = 3'600'000;
 constexpr int64_t kNoon = 1'795'262'400'000;  // 2026-11-21T12:00:00Z
 
-// Three brokers, seen again and again, as the reconciler does it.
+// Runs the planner repeatedly on three brokers and feeds the status back, as the reconciler does.
 class UpgradePlanTest : public testing::Test {
  protected:
   UpgradePlanTest() {
@@ -77,7 +77,7 @@ TEST_F(UpgradePlanTest, LevelsAreRaisedAfterTheSoak) {
   EXPECT_EQ(Look(), "image-2 0.2.0 since 1h, levels of 0.2.0");
 }
 
-TEST_F(UpgradePlanTest, WhileItRollsNothingIsKnownAnew) {
+TEST_F(UpgradePlanTest, KeepsStatusDuringRollingRestart) {
   Upgrade();
   sight_.brokers[2] = {2, "image-1", "0.1.0", true};
   EXPECT_EQ(Look(), "image-1 0.1.0 since 0h, levels of 0.1.0");
@@ -85,13 +85,13 @@ TEST_F(UpgradePlanTest, WhileItRollsNothingIsKnownAnew) {
   EXPECT_EQ(Look(), "image-1 0.1.0 since 0h, levels of 0.1.0");
 }
 
-TEST_F(UpgradePlanTest, WithoutASoakAtOnce) {
+TEST_F(UpgradePlanTest, RaisesLevelsImmediatelyWithoutSoak) {
   sight_.spec.soak_seconds = 0;
   Upgrade();
   EXPECT_EQ(Look().find("blocked"), std::string::npos);
 }
 
-TEST_F(UpgradePlanTest, TroubleBeginsTheSoakAnew) {
+TEST_F(UpgradePlanTest, RestartsSoakAfterDegradation) {
   Upgrade();
   Look();
   Pass(20);
@@ -110,7 +110,7 @@ TEST_F(UpgradePlanTest, RestartsComeFirst) {
   EXPECT_NE(Look().find("blocked: brokers are to be restarted first"), std::string::npos);
 }
 
-TEST_F(UpgradePlanTest, ByHandAfterApprovalOnly) {
+TEST_F(UpgradePlanTest, ManualModeRequiresApproval) {
   sight_.spec.features = api::FeatureMode::kManual;
   Upgrade();
   Pass(1000);
@@ -130,7 +130,7 @@ TEST_F(UpgradePlanTest, ApprovalShortensTheSoak) {
   EXPECT_EQ(Look().find("blocked"), std::string::npos);
 }
 
-TEST_F(UpgradePlanTest, BackBeforeTheLevelsAreRaised) {
+TEST_F(UpgradePlanTest, AllowsRollbackBeforeLevelsAreRaised) {
   Upgrade();
   Look();
   EXPECT_EQ(WhyNotImage("image-1", status_), "");
@@ -140,7 +140,7 @@ TEST_F(UpgradePlanTest, BackBeforeTheLevelsAreRaised) {
   EXPECT_EQ(Look(), "image-1 0.1.0 since 3h, levels of 0.1.0");
 }
 
-TEST_F(UpgradePlanTest, NoWayBackAfterwards) {
+TEST_F(UpgradePlanTest, RejectsRollbackAfterLevelsAreRaised) {
   Upgrade();
   Look();
   Finalize(30, 1);
@@ -152,7 +152,7 @@ TEST_F(UpgradePlanTest, NoWayBackAfterwards) {
   EXPECT_EQ(WhyNotImage("never-ran", status_), "");
 }
 
-TEST_F(UpgradePlanTest, WhatIsLoweredByHandStays) {
+TEST_F(UpgradePlanTest, KeepsManuallyLoweredLevel) {
   Upgrade();
   Finalize(30, 1);
   Look();
@@ -160,7 +160,7 @@ TEST_F(UpgradePlanTest, WhatIsLoweredByHandStays) {
   EXPECT_EQ(Look(), "image-2 0.2.0 since 1h, levels of 0.2.0");
 }
 
-TEST_F(UpgradePlanTest, AnOlderClusterIsRaisedToWhatItsVersionHas) {
+TEST_F(UpgradePlanTest, RaisesOlderClusterToDefaultLevels) {
   Finalize(20, 0);
   sight_.spec.soak_seconds = 0;
   EXPECT_NE(Look().find("eligible.leader.replicas.version 0 to 1, metadata.version 20 to 29: 3 brokers"),
@@ -168,7 +168,7 @@ TEST_F(UpgradePlanTest, AnOlderClusterIsRaisedToWhatItsVersionHas) {
       << Look();
 }
 
-TEST_F(UpgradePlanTest, NothingIsPlannedByWhatNobodyTells) {
+TEST_F(UpgradePlanTest, PlansNothingWhenFeaturesAreUnknown) {
   sight_.features.clear();
   EXPECT_EQ(Look(), "image-1 0.1.0 since 0h, levels of ");
   sight_.brokers.clear();
@@ -182,7 +182,7 @@ TEST_F(UpgradePlanTest, AnotherImageOfTheSameVersionRaisesNothing) {
   EXPECT_EQ(Look(), "image-1b 0.1.0 since 5h, levels of 0.1.0");
 }
 
-TEST_F(UpgradePlanTest, SomeImagesAreRemembered) {
+TEST_F(UpgradePlanTest, LimitsNumberOfRecordedImages) {
   for (int i = 0; i < 20; ++i) {
     Run(fmt::format("image-{}", i), "0.1.0");
     Look();
