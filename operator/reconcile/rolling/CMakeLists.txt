@@ -1,4 +1,4 @@
-# Which brokers are restarted next. Pure.
+# Pure logic that chooses the brokers to restart next in a rolling restart.
 dohle_library(reconcile_rolling
   SRCS roll_plan.cc roll_watch.cc wave.cc
   DEPS base)

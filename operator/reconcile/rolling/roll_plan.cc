@@ -14,7 +14,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// A Pod that isn't ready while its broker serves is given this long to settle.
+// The time for which a Pod may be unready while its broker still serves, before it is restarted out of turn.
 constexpr int64_t kSettleMs = 30'000;
 
 bool Lags(const PartitionPlace& partition) {
@@ -74,11 +74,13 @@ class Planner {
     plan_.wave_reason = std::move(reason);
   }
   int64_t Age(const RollBroker& broker) const { return broker.since_ms > 0 ? now_ms_ - broker.since_ms : 0; }
-  // Its broker is known to serve nobody.
+  // Returns true if the broker is known not to serve any client.
   bool Dead(const RollBroker& broker) const {
     return topology_ != nullptr && !broker.ready && !unfenced_.contains(broker.id);
   }
 
+  // Selects the outdated brokers that are already down. Restarting them costs no availability, and the new
+  // configuration may be what repairs them.
   void TakeDead() {
     std::vector<NodeId> dead;
     bool any_ready = false;
@@ -93,7 +95,8 @@ class Planner {
       Take(std::move(wave.brokers), false, "nobody is served by it");
       return;
     }
-    // Nobody tells what they serve: all if none is ready, else one after the other.
+    // Without a topology, it is unknown whether these brokers serve. Restart all of them if no broker is
+    // ready, and otherwise one at a time.
     const bool one_is_away = std::any_of(brokers_.begin(), brokers_.end(), [](const RollBroker& b) {
       return b.deleting || b.changing || !b.pod;
     });
@@ -102,7 +105,8 @@ class Planner {
     Take(std::move(dead), false, "its Pod isn't ready");
   }
 
-  // Its configuration may be what keeps it from being ready.
+  // Selects an outdated broker whose Pod has been unready for a while. Its old configuration may be the
+  // cause, and waiting for it would then block the rolling restart forever.
   void TakeUnready() {
     if (topology_ == nullptr) return;
     for (const RollBroker& broker : brokers_) {
@@ -161,7 +165,8 @@ class Planner {
     return "";
   }
 
-  // Of all brokers, or of those only that were restarted a short while ago.
+  // Plans preferred leader elections for all brokers, or only for recently restarted ones if `all` is false.
+  // The latter avoids undoing leadership changes that are unrelated to the rolling restart.
   void ReturnLeaders(bool all) {
     absl::flat_hash_set<NodeId> due;
     for (const RollBroker& broker : brokers_) {
@@ -176,7 +181,8 @@ class Planner {
     }
   }
 
-  // The active controller with the last one: each change of it is a moment without.
+  // The active controller goes into the last wave, because each failover briefly leaves the cluster without a
+  // controller.
   void TakeWave() {
     std::vector<NodeId> candidates;
     for (const RollBroker& broker : brokers_) {

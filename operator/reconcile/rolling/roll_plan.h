@@ -1,5 +1,8 @@
-// What to do next of a roll: who restarts now, who waits and why. Pure, and without memory: what is under way
-// is read from what is seen, so an operator that starts anew goes on in the middle.
+// Plans the next step of a rolling restart: which brokers restart now, and why the others wait. A "wave" is a
+// set of brokers that restart at the same time.
+//
+// The functions are pure and derive all progress from the observed state, so a restarted operator continues
+// where the previous one stopped.
 #pragma once
 
 #include <cstdint>
@@ -14,41 +17,54 @@ namespace dohle::reconcile {
 
 struct RollBroker {
   NodeId id = kNoNode;
-  bool pod = true;        // there is a Pod of it
-  bool ready = false;     // its Pod is, and isn't being deleted
-  bool deleting = false;  // its Pod is
-  int64_t since_ms = 0;   // since when it is ready, or isn't (wall clock); 0 = unknown
-  bool restart = false;   // it runs with something else than is asked for
-  bool changing = false;  // something was done to its Pod that isn't seen yet
-  std::string trouble;    // a sentence: why it won't become ready by itself; "" = nothing known
+  bool pod = true;        // True if the broker has a Pod.
+  bool ready = false;     // True if the Pod is ready and is not being deleted.
+  bool deleting = false;  // True if the Pod is being deleted.
+  int64_t since_ms = 0;   // The wall-clock time at which `ready` last changed, or 0 if unknown.
+  bool restart = false;   // True if the Pod differs from the desired state and needs a restart.
+  bool changing = false;  // True if the operator has changed the Pod but has not observed the change yet.
+  // The reason why the broker will not become ready without help, or "" if no reason is known.
+  std::string trouble;
 };
 
 struct RollLimits {
+  // The maximum number of brokers in one wave.
   int32_t max_unavailable = 1;
-  int64_t ready_patience_ms = 600'000;  // a broker that isn't ready after so long has a problem
-  int64_t leaders_due_ms = 600'000;     // so long after a restart leaders are brought back
+  // The rolling restart is reported as halted if a broker is not ready for this long.
+  int64_t ready_patience_ms = 600'000;
+  // After the last wave, leadership is returned to the brokers that became ready within this time.
+  int64_t leaders_due_ms = 600'000;
 };
 
 struct RollPlan {
-  std::vector<NodeId> wave;  // to be restarted now, in this order
-  bool serves = false;       // those of the wave serve somebody: each needs a permit (restart_permit.h)
-  std::string wave_reason;   // why these
-  std::string waits;         // why none of the others may go yet
-  // That are to lead again before anything else happens; also after the last wave.
+  std::vector<NodeId> wave;  // The brokers to restart now, in this order.
+  // True if the brokers of the wave are serving clients. Each of them then needs a restart permit from the
+  // active controller.
+  bool serves = false;
+  std::string wave_reason;  // The reason why these brokers were chosen.
+  std::string waits;        // The reason why the remaining brokers may not restart yet.
+  // The partitions (topic and index) whose preferred leader must be elected before the next wave starts. Such
+  // elections also follow the last wave.
   std::vector<std::pair<std::string, int32_t>> leaders_to_return;
-  // It doesn't go on by itself until somebody or something mends this; "" if it does.
+  // A problem that must be resolved before the rolling restart can continue, or "" if there is none.
   std::string halted;
 };
 
-// `brokers` by id, as they shall be; `topology` seen before them, null if nobody tells it. `hold`: why no
-// broker that serves may go, whatever the topology says (roll_watch.h); "" if there is nothing.
+// Returns the next step. Brokers that are already down restart first, and the active controller restarts
+// last.
+//
+// `brokers` lists the desired brokers, sorted by ID. `topology` must have been observed before `brokers`, and
+// it is null if the cluster could not be observed. `now_ms` is the wall-clock time. A non-empty `hold` (see
+// roll_watch.h) is a reason not to restart ready brokers, regardless of the topology. The broker of a
+// single-broker cluster is restarted without any of these checks.
 RollPlan PlanRoll(const std::vector<RollBroker>& brokers, const Topology* topology, const RollLimits& limits,
                   int64_t now_ms, const std::string& hold = "");
 
-// That lack replicas in sync; those that are being added for the first time aren't missed.
+// Returns the number of under-replicated partitions. Replicas that a reassignment is adding are ignored.
 int64_t PartitionsBehind(const Topology& topology);
 
-// "25%" or "3" of so many brokers: at least one; a percentage is rounded up. Of what is neither: a third.
+// Resolves a value such as "25%" or "3" for a cluster of `brokers` brokers. A percentage is rounded up, and
+// invalid text means 33%. The result is at least 1 and at most the number of brokers.
 int32_t MaxUnavailable(const std::string& text, int32_t brokers);
 
 }  // namespace dohle::reconcile

@@ -28,7 +28,7 @@ class RollPlanTest : public ::testing::Test {
   RollLimits limits_;
 };
 
-TEST_F(RollPlanTest, WaveAfterWaveTheControllerLast) {
+TEST_F(RollPlanTest, RestartsInWavesWithControllerLast) {
   EXPECT_EQ(Plan(),
             "restart 0 3: as many at once as may be\n"
             "others: its wave comes after that of 0, 3; 2 more in all\n");
@@ -48,7 +48,7 @@ TEST_F(RollPlanTest, WaveAfterWaveTheControllerLast) {
   EXPECT_EQ(Plan(), "");
 }
 
-// Three racks, three waves, though the active controller has to be in the last.
+// Three racks need only three waves, even though the active controller has to be in the last one.
 TEST(RollOfRacksTest, TheControllerGoesWithItsRack) {
   Topology topology = TestTopology(9, 5, 3);
   topology.quorum.leader = NodeId(0);
@@ -104,20 +104,20 @@ TEST_F(RollPlanTest, AReplicaThatIsAddedIsNoReasonToWait) {
   EXPECT_EQ(PartitionsBehind(topology_), 1);
 }
 
-TEST_F(RollPlanTest, LeadersAreBroughtBackFirst) {
+TEST_F(RollPlanTest, RestoresPreferredLeadersBeforeNextWave) {
   Restarted({0, 3});
   topology_.partitions[0].leader = NodeId(1);
   EXPECT_EQ(Plan(),
             "elect t-0\n"
             "others: 1 leaders are brought back first\n");
-  // After the last wave, too, but not those that somebody moved long ago.
+  // Leaders are also restored after the last wave, but only for brokers that restarted recently.
   Restarted({1, 2, 4, 5});
   EXPECT_EQ(Plan(), "");
   broker(0).since_ms = kNowMs - 5'000;
   EXPECT_EQ(Plan(), "elect t-0\n");
 }
 
-TEST_F(RollPlanTest, WhoServesNobodyComesFirst) {
+TEST_F(RollPlanTest, RestartsFencedBrokersFirst) {
   broker(1).ready = broker(4).ready = false;
   topology_.brokers[1].fenced = topology_.brokers[4].fenced = true;
   for (PartitionPlace& partition : topology_.partitions) {
@@ -132,7 +132,7 @@ TEST_F(RollPlanTest, WhoServesNobodyComesFirst) {
             "others: broker 1 isn't ready\n");
 }
 
-TEST_F(RollPlanTest, WhoIsNotReadyButServesIsGivenAMoment) {
+TEST_F(RollPlanTest, RestartsUnreadyServingBrokerAfterDelay) {
   broker(4).ready = false;
   broker(4).since_ms = kNowMs - 5'000;
   EXPECT_EQ(Plan(), "others: broker 4 isn't ready\n");
@@ -142,7 +142,7 @@ TEST_F(RollPlanTest, WhoIsNotReadyButServesIsGivenAMoment) {
             "others: broker 4 isn't ready\n");
 }
 
-TEST_F(RollPlanTest, WithoutAnyBrokerThatAnswers) {
+TEST_F(RollPlanTest, RestartsOnlyUnreadyBrokersWithoutTopology) {
   EXPECT_EQ(ToText(PlanRoll(brokers_, nullptr, limits_, kNowMs)),
             "others: no broker tells whether its partitions are in sync\n");
   broker(2).ready = broker(3).ready = false;
@@ -155,13 +155,13 @@ TEST_F(RollPlanTest, WithoutAnyBrokerThatAnswers) {
             "others: broker 0 isn't ready\n");
 }
 
-TEST_F(RollPlanTest, ABrokerAloneGoesWhenever) {
+TEST_F(RollPlanTest, RestartsSingleBrokerUnconditionally) {
   brokers_.resize(1);
   EXPECT_EQ(ToText(PlanRoll(brokers_, nullptr, limits_, kNowMs)),
             "restart 0 (no permit): it is the only broker\n");
 }
 
-TEST_F(RollPlanTest, Halts) {
+TEST_F(RollPlanTest, ReportsWhyRollIsHalted) {
   EXPECT_EQ(Plan("the canary fails"), "others: the canary fails\nhalted: the canary fails\n");
   topology_.partitions[0].in_sync = Ids({1, 2});
   EXPECT_EQ(Plan("none catches up"),

@@ -1,5 +1,5 @@
-// Whole rolls of clusters by chance, with brokers that crash meanwhile: nothing that a wave takes away was
-// needed, and each roll comes to its end. DOHLE_SEED repeats one.
+// Runs complete rolling restarts on random clusters in which brokers also crash. The tests check that no wave
+// stops a broker that is needed, and that every rolling restart finishes. Set DOHLE_SEED to reproduce a run.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -14,7 +14,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// A cluster that loses brokers and gets them back, step by step.
+// A simulated cluster whose brokers stop and recover in discrete steps.
 class RolledCluster {
  public:
   RolledCluster(Topology topology, uint64_t seed)
@@ -32,7 +32,7 @@ class RolledCluster {
                         [](const auto& b) { return b.restart || !b.ready; });
   }
 
-  // Takes what the plan says; whatever it takes away must not have been needed.
+  // Applies `plan` and checks that the stopped brokers were not needed.
   void Take(const RollPlan& plan) {
     for (const auto& [topic, index] : plan.leaders_to_return) {
       for (PartitionPlace& p : topology_.partitions) {
@@ -44,7 +44,7 @@ class RolledCluster {
   }
   void Crash(NodeId id) { Stop(id, /*restart_done=*/false); }
 
-  // Time goes by: who is away comes back at some time, later it is in sync again.
+  // Advances time. Stopped brokers return at random, and their replicas rejoin the ISR later.
   void Step() {
     for (size_t i = 0; i < brokers_.size(); ++i) {
       RollBroker& broker = brokers_[i];
@@ -57,7 +57,7 @@ class RolledCluster {
       PartitionPlace& p = topology_.partitions[i];
       for (const NodeId id : p.replicas) {
         if (topology_.brokers[static_cast<size_t>(id.value())].fenced || Has(p.in_sync, id)) continue;
-        // A log whose last copy is away is led by nobody else.
+        // A partition with an empty ISR can only be led by its last in-sync replica.
         if (p.in_sync.empty() ? last_[i] == id : (p.leader != kNoNode && Chance(3) == 0))
           p.in_sync.push_back(id);
       }
@@ -114,7 +114,7 @@ class RolledCluster {
 
   Topology topology_;
   std::vector<RollBroker> brokers_;
-  std::vector<NodeId> last_;  // who had each partition last, where nobody has it now
+  std::vector<NodeId> last_;  // For each partition with an empty ISR, its last in-sync replica.
   std::mt19937_64 random_;
 };
 
@@ -138,7 +138,7 @@ Topology AnyTopology(std::mt19937_64& random) {
   return topology;
 }
 
-// With it go all that are left, and it is stopped after them.
+// Checks that the active controller is the last broker of the last wave.
 void CheckControllerIsLast(const RolledCluster& cluster, const RollPlan& plan) {
   const NodeId controller = cluster.topology().quorum.leader;
   if (std::find(plan.wave.begin(), plan.wave.end(), controller) == plan.wave.end()) return;
@@ -150,7 +150,7 @@ void CheckControllerIsLast(const RolledCluster& cluster, const RollPlan& plan) {
   ASSERT_EQ(plan.wave.back(), controller);
 }
 
-TEST(RollPropertyTest, NothingThatIsNeededGoesAndAllGoInTheEnd) {
+TEST(RollPropertyTest, PreservesAvailabilityAndFinishes) {
   const uint64_t base = env::TestSeed();
   fmt::print("seed {}\n", base);
   for (uint64_t seed = base; seed < base + 150; ++seed) {
@@ -180,7 +180,7 @@ TEST(RollPropertyTest, NothingThatIsNeededGoesAndAllGoInTheEnd) {
   }
 }
 
-// In rings, where each broker shares partitions with its neighbours, the fewest waves are known.
+// In a ring, each broker shares partitions only with its neighbours, so the minimum number of waves is known.
 TEST(RollPropertyTest, WidthIsNearTheBestInRings) {
   const uint64_t base = env::TestSeed();
   fmt::print("seed {}\n", base);
@@ -208,7 +208,7 @@ TEST(RollPropertyTest, WidthIsNearTheBestInRings) {
         all.erase(std::find(all.begin(), all.end(), id));
       }
     }
-    // Three would do if the ring were cut; greedy colours of a graph of degree four are five at most.
+    // Three waves would suffice for a chain. Greedy colouring of a graph of degree four needs at most five.
     EXPECT_LE(waves, 5) << brokers << " brokers";
   }
 }

@@ -1,5 +1,7 @@
-// Whether a roll that is under way makes its cluster worse. One for each Cluster, one executor; it remembers
-// since when, and an operator that starts anew gives the cluster that time again.
+// Detects that a rolling restart is harming its cluster. The timers are only in memory, so they start again
+// when the operator restarts.
+//
+// Use one RollWatch for each Cluster. It is not thread-safe and must be used on one executor.
 #pragma once
 
 #include <cstdint>
@@ -7,29 +9,34 @@
 
 namespace dohle::reconcile {
 
+// One observation of the cluster's health.
 struct RollSight {
-  int64_t now_ms = 0;  // any clock that only goes forward
+  int64_t now_ms = 0;  // The current time on any monotonic clock.
+  // True if a rolling restart is in progress.
   bool under_way = false;
-  bool all_ready = false;         // every broker is: nothing is being waited for
-  int64_t leaderless = 0;         // partitions
-  int64_t behind = 0;             // PartitionsBehind (roll_plan.h)
-  int64_t canary_failing_ms = 0;  // for how long the canary has been failing; 0 = it sings
-  std::string canary_trouble;     // what it said last
+  bool all_ready = false;         // True if every broker is ready.
+  int64_t leaderless = 0;         // The number of partitions without a leader.
+  int64_t behind = 0;             // The result of PartitionsBehind() in roll_plan.h.
+  int64_t canary_failing_ms = 0;  // The time for which the canary has been failing, or 0 if it succeeds.
+  std::string canary_trouble;     // The canary's last error message.
 };
 
 class RollWatch {
  public:
+  // The rolling restart is held if partitions have no leader for kLeaderlessMs, if the number of
+  // under-replicated partitions does not fall for kNoProgressMs, or if the canary fails for kCanaryMs. The
+  // first two timers only run while all brokers are ready.
   static constexpr int64_t kLeaderlessMs = 30'000;
   static constexpr int64_t kNoProgressMs = 120'000;
   static constexpr int64_t kCanaryMs = 10'000;
 
-  // Why no further broker may go, a sentence; "" if nothing is amiss. By itself it says "" again once that is
-  // over.
+  // Records an observation. Returns why no further broker may restart, or "" if the cluster is healthy. The
+  // result returns to "" as soon as the problem disappears.
   std::string Look(const RollSight& sight);
 
  private:
   int64_t leaderless_since_ms_ = -1;
-  int64_t least_behind_ = 0;  // since `behind_since_ms_`
+  int64_t least_behind_ = 0;  // The lowest value of `behind` since `behind_since_ms_`.
   int64_t behind_since_ms_ = -1;
 };
 

@@ -39,7 +39,7 @@ TEST_F(RollWatchTest, ReplicasThatDontCatchUp) {
   EXPECT_EQ(After(1), "");
 }
 
-TEST_F(RollWatchTest, WhileABrokerIsAwayNothingIsExpected) {
+TEST_F(RollWatchTest, IgnoresPartitionsWhileBrokerIsNotReady) {
   sight_.all_ready = false;
   sight_.leaderless = sight_.behind = 5;
   EXPECT_EQ(After(0), "");
@@ -48,7 +48,7 @@ TEST_F(RollWatchTest, WhileABrokerIsAwayNothingIsExpected) {
   EXPECT_EQ(After(29), "");
 }
 
-TEST_F(RollWatchTest, TheCanary) {
+TEST_F(RollWatchTest, HoldsWhenCanaryFails) {
   sight_.canary_trouble = "NOT_ENOUGH_REPLICAS";
   sight_.canary_failing_ms = 9'000;
   EXPECT_EQ(After(1), "");
@@ -56,7 +56,7 @@ TEST_F(RollWatchTest, TheCanary) {
   EXPECT_EQ(After(1), "the canary has failed for 10 s: NOT_ENOUGH_REPLICAS");
 }
 
-TEST_F(RollWatchTest, ANewRollBeginsAnew) {
+TEST_F(RollWatchTest, ResetsTimersForNewRoll) {
   sight_.leaderless = 2;
   EXPECT_EQ(After(0), "");
   sight_.under_way = false;

@@ -1,4 +1,4 @@
-// For tests: clusters as planners see them.
+// Helpers that build topologies for the tests of rolling restarts.
 #pragma once
 
 #include <fmt/core.h>
@@ -18,8 +18,8 @@ inline Replicas Ids(const std::vector<int>& ids) {
   return replicas;
 }
 
-// Brokers 0 to n - 1 in `racks` racks by turns, the first `voters` of them voters, the last voter is the
-// active controller.
+// Returns a cluster with the brokers 0 to `brokers` - 1, assigned round-robin to `racks` racks. The first
+// `voters` brokers are voters, and the last voter is the active controller.
 inline Topology TestTopology(int brokers, int voters, int racks = 0) {
   Topology topology;
   topology.cluster_id = "test";
@@ -55,7 +55,7 @@ inline void AddTopic(Topology& topology, std::string name, int min_isr,
   }
 }
 
-// All are ready, all need a restart.
+// Returns brokers that are all ready and all need a restart.
 inline std::vector<RollBroker> TestBrokers(int brokers) {
   std::vector<RollBroker> all;
   for (int id = 0; id < brokers; ++id) {

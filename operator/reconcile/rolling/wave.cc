@@ -23,7 +23,7 @@ bool Serves(const Topology& topology, NodeId id) {
                      [&](const BrokerPlace& broker) { return broker.id == id && !broker.fenced; });
 }
 
-// Who may be away together, by the places of the candidates.
+// Tracks which brokers may be down together. A broker is identified by its index in `candidates`.
 class Conflicts {
  public:
   Conflicts(const Topology& topology, const std::vector<NodeId>& candidates)
@@ -38,9 +38,9 @@ class Conflicts {
   }
 
   size_t size() const { return alone_.size(); }
-  // Why this one can't have company; "" if it can.
+  // Returns why `broker` must restart alone, or "" if it need not.
   const std::string& alone(size_t broker) const { return alone_[broker]; }
-  // Why nobody of the voters may go at all.
+  // Returns why no voter that the quorum needs may restart, or "" if one may.
   const std::string& voters_refusal() const { return voters_refusal_; }
   bool voter(size_t broker) const { return voter_[broker]; }
   size_t degree(size_t broker) const {
@@ -50,8 +50,7 @@ class Conflicts {
     return degree;
   }
 
-  // ---- the wave that is being put together
-
+  // Starts a new, empty wave.
   void Begin() {
     for (const size_t slot : touched_) ++loose_left_[slot];
     touched_.clear();
@@ -60,6 +59,7 @@ class Conflicts {
     voters_away_ = 0;
     closed_ = false;
   }
+  // Adds `broker` to the current wave and returns true, unless that would violate a constraint.
   bool Add(size_t broker) {
     if (closed_ || (members_ > 0 && !alone_[broker].empty())) return false;
     if (voter_[broker] && voters_away_ >= spare_voters_) return false;
@@ -95,7 +95,7 @@ class Conflicts {
       const bool current = is_current(voter);
       if (!current && behind.empty())
         behind = fmt::format("voter {} of the quorum lags behind", voter.id.value());
-      // One that lags isn't missed, unless the majority has to come from those that lag.
+      // The quorum does not need a lagging voter, unless it can only reach a majority with lagging voters.
       const bool missed = current || (caught_up < majority && Serves(topology, voter.id));
       const auto it = places_.find(voter.id);
       if (it != places_.end() && missed) voter_[it->second] = true;
@@ -106,13 +106,15 @@ class Conflicts {
       voters_refusal_ = behind;
       return;
     }
-    // One or two voters can spare nobody: it goes without the quorum for a moment.
+    // A quorum of one or two voters cannot spare any, so the restart has to make it briefly unavailable.
     spare_voters_ = 1;
     for (size_t i = 0; i < voter_.size(); ++i) {
       if (voter_[i]) alone_[i] = fmt::format("a quorum of {} can spare no voter", quorum.voters.size());
     }
   }
 
+  // Records the constraint of one partition. If it can spare no replica, its brokers restart alone. If it can
+  // spare one, its brokers conflict pairwise. If it can spare more, it needs a counter.
   void AddPartition(const Topology& topology, const PartitionPlace& partition) {
     const auto min_isr = std::max(1, topology.topics[partition.topic].min_in_sync_replicas);
     const auto spare = static_cast<int64_t>(partition.in_sync.size()) - min_isr;
@@ -143,8 +145,9 @@ class Conflicts {
 
   const size_t words_;
   absl::flat_hash_map<NodeId, size_t> places_;
-  std::vector<uint64_t> rows_;  // bits of those that can't be away with this one
-  // Partitions that can spare two or more: which of them a broker has, how many each can spare yet.
+  std::vector<uint64_t> rows_;  // The conflict graph as a bit matrix, with one row for each broker.
+  // For partitions that can spare two or more replicas: the partitions of each broker, and the number of
+  // replicas that each partition can still spare in the current wave.
   std::vector<std::vector<uint32_t>> loose_of_;
   std::vector<uint16_t> loose_left_;
   std::vector<bool> voter_;
@@ -158,7 +161,7 @@ class Conflicts {
   bool closed_ = false;
 };
 
-// Fills wave after wave in this order.
+// Assigns the brokers in `order` greedily to consecutive waves.
 Waves Fill(Conflicts& conflicts, std::vector<size_t> order, size_t width) {
   Waves waves;
   while (!order.empty()) {
@@ -179,7 +182,7 @@ std::vector<size_t> Flat(const Waves& waves) {
   return order;
 }
 
-// The same waves in another order are never more of them when filled again, and may be fewer.
+// Reorders the waves and fills them again. This never needs more waves and sometimes needs fewer.
 Waves Refine(Conflicts& conflicts, Waves waves, size_t width) {
   for (int round = 0; round < kRefinements && waves.size() > 1; ++round) {
     Waves turned = waves;
@@ -240,7 +243,8 @@ std::string ReasonOf(const Conflicts& conflicts, const std::vector<size_t>& wave
   return fmt::format("as many at once as no partition and no quorum forbids{}", where);
 }
 
-// The largest first, where it takes in others that fit; `last` in the last one. Never more waves than before.
+// Moves the largest wave to the front and fills it up with brokers from later waves. Places `last` in the
+// final wave.
 Waves Ordered(Conflicts& conflicts, Waves waves, size_t width, std::optional<size_t> last) {
   const auto has_last = [&](const auto& wave) {
     return last && std::find(wave.begin(), wave.end(), *last) != wave.end();
@@ -286,7 +290,7 @@ Wave NextWave(const Topology& topology, const std::vector<NodeId>& candidates, s
   for (const size_t broker : by_rack) {
     if (candidates[broker] == last) last_place = broker;
   }
-  // In racks first: those stay if others aren't better.
+  // Prefer waves that follow the racks, unless ordering by degree needs fewer waves.
   Waves best = Refine(conflicts, Fill(conflicts, by_rack, width), width);
   if (Waves other = Refine(conflicts, Fill(conflicts, by_degree, width), width); other.size() < best.size())
     best = std::move(other);

@@ -1,8 +1,8 @@
-// Which brokers may be away at the same time, and how many at once get a roll done soonest. Pure.
+// Groups brokers into "waves" that can safely restart at the same time, using as few waves as possible.
 //
-// Two brokers conflict if a partition needs one of them while the other is away. Waves are the colours of a
-// greedy colouring of that graph, made better by doing it again in the order of its own colours (iterated
-// greedy: it never gets worse).
+// Two brokers conflict if some partition needs one of them while the other is down. The waves are the colours
+// of a greedy colouring of this conflict graph. The colouring is improved by repeating it with the vertices
+// ordered by colour (iterated greedy colouring), which never increases the number of colours.
 #pragma once
 
 #include <cstddef>
@@ -13,20 +13,25 @@
 
 namespace dohle::reconcile {
 
-// A voter that hasn't had all of the metadata log for longer is not counted upon.
+// A voter counts as caught up if it had the entire metadata log within this time.
 inline constexpr int64_t kVoterLagLimitMs = 5'000;
 
 struct Wave {
-  std::vector<NodeId> brokers;  // ascending, `last` at the end; empty: nobody may go now, `reason` says why
-  std::string reason;           // a sentence: why these and no others
-  size_t waves_after = 0;       // as far as can be told now
+  // The brokers in ascending order, except that the `last` broker is at the end. The list is empty if no
+  // broker may restart now.
+  std::vector<NodeId> brokers;
+  std::string reason;      // The reason why these brokers were chosen, or why none could be.
+  size_t waves_after = 0;  // The estimated number of waves after this one.
 };
 
-// Of `candidates` (registered, in the topology) at most `width` at a time. While a wave is away each
-// partition keeps as many in-sync replicas as min.insync.replicas says, and one at least, and the quorum a
-// majority of voters that have caught up. What can't be kept up whoever goes (RF 1, RF not above the minimum,
-// a quorum of one or two) makes its brokers go alone. `last` goes with the last wave, if it is a candidate.
-// Takes some 10 ms for 100 brokers and 100,000 partitions.
+// Returns the next wave, which has at most `width` of the `candidates`. `width` must be at least 1, and the
+// candidates must be registered in `topology`. If `last` is a candidate, it is placed in the final wave.
+//
+// While a wave is down, each partition keeps at least min.insync.replicas in-sync replicas, and the quorum
+// keeps a majority of caught-up voters. Where that is impossible, the affected brokers restart alone. This
+// applies to partitions with no in-sync replica to spare and to quorums of one or two voters.
+//
+// The function is pure. It takes about 10 ms for 100 brokers and 100,000 partitions.
 Wave NextWave(const Topology& topology, const std::vector<NodeId>& candidates, size_t width,
               NodeId last = kNoNode);
 

@@ -34,7 +34,7 @@ TEST(WaveTest, NeighboursInARingConflict) {
             "0 3 6: as many at once as no partition and no quorum forbids; 2 after");
 }
 
-TEST(WaveTest, ARackTogether) {
+TEST(WaveTest, RestartsRackTogether) {
   Topology topology = TestTopology(9, 0, 3);
   std::vector<std::vector<int>> all;
   for (int a = 0; a < 9; a += 3) {
@@ -48,7 +48,7 @@ TEST(WaveTest, ARackTogether) {
             "1 4: as many at once as no partition and no quorum forbids of rack b; 1 after");
 }
 
-TEST(WaveTest, APartitionThatSparesTwo) {
+TEST(WaveTest, UsesBothSpareReplicasOfPartition) {
   Topology topology = TestTopology(5, 0);
   AddTopic(topology, "t", 1, {{0, 1, 2}, {0, 1, 3}});
   EXPECT_EQ(Text(NextWave(topology, All(5), 5)),
@@ -73,12 +73,12 @@ TEST(WaveTest, TheQuorumKeepsAMajority) {
   EXPECT_EQ(Text(NextWave(lags, {NodeId(0), NodeId(3), NodeId(4)}, 5)),
             "3 4: as many at once as no partition and no quorum forbids; 0 after");
   EXPECT_EQ(Text(NextWave(lags, {NodeId(0)}, 5)), ": voter 1 of the quorum lags behind; 0 after");
-  // The one that lags isn't missed.
+  // The quorum does not need the lagging voter.
   EXPECT_EQ(Text(NextWave(lags, {NodeId(1)}, 5)),
             "1: as many at once as no partition and no quorum forbids; 0 after");
   EXPECT_EQ(Text(NextWave(TestTopology(2, 1), All(2), 2)),
             "0: alone, as a quorum of 1 can spare no voter; 1 after");
-  // Where most lag, the majority has to come from them; who serves nobody isn't missed.
+  // If most voters lag, the quorum needs the lagging ones too, except those that are fenced.
   lags.quorum.voters[0].ms_since_caught_up = 6'000;
   EXPECT_EQ(Text(NextWave(lags, {NodeId(0), NodeId(1)}, 5)), ": voter 0 of the quorum lags behind; 0 after");
   lags.brokers[1].fenced = true;
@@ -86,13 +86,13 @@ TEST(WaveTest, TheQuorumKeepsAMajority) {
             "1: as many at once as no partition and no quorum forbids; 0 after");
 }
 
-TEST(WaveTest, OneGoesWithTheLastWave) {
+TEST(WaveTest, PlacesGivenBrokerInLastWave) {
   const auto with_last = [](const Topology& topology, int last, size_t width) {
     return Text(NextWave(topology, All(static_cast<int>(topology.brokers.size())), width, NodeId(last)));
   };
   EXPECT_EQ(with_last(TestTopology(6, 0), 0, 3), "3 4 5: as many at once as may be; 1 after");
   EXPECT_EQ(with_last(TestTopology(3, 0), 0, 3), "1 2 0: as many at once as may be; 0 after");
-  // Of three voters never two at once, and one that nobody can do without goes alone.
+  // Two of three voters never restart together, and a sole voter restarts alone.
   EXPECT_EQ(with_last(TestTopology(3, 3), 2, 3),
             "0: as many at once as no partition and no quorum forbids; 2 after");
   EXPECT_EQ(with_last(TestTopology(3, 1), 0, 3),
@@ -108,7 +108,7 @@ TEST(WaveTest, AHundredBrokersAndAHundredThousandPartitions) {
     for (int t = 0; t < 100; ++t) {
       std::vector<std::vector<int>> placement;
       for (int p = 0; p < 1000; ++p) {
-        // One in each of three racks that follow each other, near to each other.
+        // The replicas are on nearby brokers in three consecutive racks.
         const int first = static_cast<int>(random() % 100);
         const int second = (first + 1 + 5 * static_cast<int>(random() % 3)) % 100;
         placement.push_back({first, second, (second + 1) % 100});
@@ -121,7 +121,7 @@ TEST(WaveTest, AHundredBrokersAndAHundredThousandPartitions) {
     EXPECT_FALSE(wave.brokers.empty());
     fmt::print("min.insync.replicas {}: {} brokers at once, {} waves after, {} ms\n", min_isr,
                wave.brokers.size(), wave.waves_after, ms);
-    EXPECT_LT(ms, kSanitized ? 10'000 : 2'000);  // some 20 on a machine that does nothing else
+    EXPECT_LT(ms, kSanitized ? 10'000 : 2'000);  // It takes about 20 ms on an idle machine.
   }
 }
 
