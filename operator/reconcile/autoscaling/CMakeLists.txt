@@ -1,4 +1,4 @@
-# When topics get more partitions and Clusters more or fewer brokers: pure deciders.
+# Pure logic that decides when a topic needs more partitions and when a Cluster needs more or fewer brokers.
 dohle_library(reconcile_autoscaling
   SRCS broker_decider.cc broker_page.cc figures.cc partition_decider.cc rate_trail.cc sliding_extremes.cc
   DEPS operator_api)
@@ -8,7 +8,7 @@ dohle_test(reconcile_autoscaling_test
        sliding_extremes_test.cc
   DEPS reconcile_autoscaling)
 
-# Who feeds them and does what they decide.
+# The autoscalers, which collect the inputs for that logic and apply its decisions.
 dohle_library(reconcile_scalers
   SRCS broker_inputs.cc broker_scaler.cc partition_scaler.cc
   DEPS reconcile_autoscaling reconcile_cluster reconcile_kafka reconcile_topics http)

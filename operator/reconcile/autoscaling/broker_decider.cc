@@ -16,13 +16,13 @@ namespace reason = broker_reason;
 
 constexpr double kTolerance = 0.1;
 constexpr double kSmoothingMs = 10'000;
-// Looks are a few seconds apart; after a longer pause what was seen before says nothing of the time between.
+// Observations are normally a few seconds apart. After a longer gap, the history is discarded.
 constexpr int64_t kMostGapMs = 60'000;
 
-// What the target that calls for most calls for.
+// The requirement of the most demanding target.
 struct Called {
   std::string_view reason;
-  double brokers = 0;  // exactly; not yet rounded
+  double brokers = 0;  // Not rounded yet.
   std::string note;
 };
 struct Calls {
@@ -71,7 +71,8 @@ BrokerState::Call Smooth(BrokerState::Call now, int64_t now_ms, BrokerState::Smo
   return *smoothed.value;
 }
 
-// `smoothed` may be null: what moves slowly by itself is taken as it is.
+// Evaluates one target and records it in `calls` if it is the most demanding one so far. `smoothed` is null
+// for a load that changes slowly and needs no smoothing.
 void Take(const Target& kind, double target, const BrokerObservation& seen, BrokerState::Smoothed* smoothed,
           Calls& calls) {
   if (target <= 0) return;
@@ -101,12 +102,12 @@ Calls CallsOf(const BrokerLimits& limits, const BrokerObservation& seen, BrokerS
 
 int32_t Ceiling(double brokers) { return RoundedUp(brokers, static_cast<double>(api::kMaxBrokers)); }
 
-// Within a tenth above the target there are enough.
+// A load within the tolerance above the target does not require more brokers.
 int32_t ForScaleOut(const Called& call, int32_t brokers) {
   if (call.brokers <= brokers * (1 + kTolerance)) return std::min(Ceiling(call.brokers), brokers);
   return Ceiling(call.brokers);
 }
-// Fewer do if that leaves a tenth.
+// Leaves the tolerance as headroom, so that a scale-in is not followed by a scale-out.
 int32_t ForScaleIn(const Called& call) { return Ceiling(call.brokers / (1 - kTolerance)); }
 
 BrokerDecision Decision(bool scale, int32_t wanted, std::string_view why, std::string note) {
@@ -150,7 +151,8 @@ BrokerDecision ScaleIn(const BrokerLimits& limits, const BrokerObservation& seen
   if (std::max(ForScaleIn(call), least) >= seen.brokers) return within();
   const std::optional<int32_t> most = state.most_called.Greatest(limits.in_after_ms);
   if (!most || std::max(*most, least) >= seen.brokers) return within();
-  // Still falling: in a moment fewer will do, and no replica has to move twice.
+  // The requirement is still falling. Wait and remove the brokers in one step, so that no replica moves
+  // twice.
   if (state.most_called.Greatest(limits.in_after_ms - limits.in_after_ms / 10) < most) return within();
   const int32_t wanted = std::max(*most, least);
   if (CoolsDown(limits, seen, state)) {
@@ -195,7 +197,7 @@ BrokerLimits LimitsOf(const api::ClusterAutoscaling& autoscaling) {
 
 BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation& seen, BrokerState& state) {
   NoticeChange(seen, state);
-  // The user's own bounds wait for nothing but safety.
+  // The configured bounds apply without stabilization or cooldown. Only safety can delay them.
   if (seen.brokers < limits.least) {
     return Decision(true, limits.least, reason::kLeast, fmt::format("minBrokers is {}", limits.least));
   }

@@ -1,12 +1,16 @@
-// Whether a cluster needs more brokers, or does with fewer, and how many: from what is seen of its load over
-// time. Pure; the state is plain data that belongs to one Cluster.
+// Decides from the load over time whether a cluster needs more or fewer brokers. The logic is pure, and its
+// state is plain data that belongs to one Cluster.
 //
-// Each target says how many brokers the load calls for; the greatest number counts. The load is smoothed, so
-// that an odd reading moves little. Brokers are added once more have been called for all through
-// scaleOutStabilizationSeconds, as many as were called for all through its last third; taken away once fewer
-// were enough all through scaleInStabilizationSeconds, down to the most that were called for in it. A tenth
-// above the target calls for no more yet, and fewer are enough only if they come to a tenth below it. What
-// isn't known of a broker counts as nothing for adding brokers, and as being on target for taking any away.
+// Each target (throughput, CPU and disk) yields a required number of brokers, and the largest number wins.
+// Throughput and CPU are smoothed, so that a single outlier has little effect.
+//
+// The cluster scales out when more brokers were required throughout scaleOutStabilizationSeconds. The new
+// size is the smallest requirement in the last third of that window. It scales in when fewer brokers were
+// sufficient throughout scaleInStabilizationSeconds. The new size is the largest requirement in that window.
+//
+// A tolerance prevents flapping. A load of up to 10% above the target does not cause a scale-out, and a
+// scale-in must leave the load 10% below the target. A broker without a reading counts as idle for scaling
+// out, and as exactly on target for scaling in.
 #pragma once
 
 #include <cstdint>
@@ -19,34 +23,38 @@
 
 namespace dohle::reconcile::autoscaling {
 
+// The autoscaling settings of a Cluster. A target of 0 is disabled.
 struct BrokerLimits {
+  // The minimum and the maximum number of brokers.
   int32_t least = 1, most = 1;
-  double bytes_per_second = 0;  // of each broker; 0 = no target
-  double cpu_share = 0;         // likewise; 1 = all that it has
+  double bytes_per_second = 0;  // The target throughput of each broker.
+  double cpu_share = 0;         // The target CPU usage, where 1 means all of the broker's CPUs.
+  // The target disk usage, where 1 means full.
   double disk_share = 0;
+  // The stabilization windows for scaling out and in, and the cooldown after a change.
   int64_t out_after_ms = 60'000, in_after_ms = 1'800'000, cooldown_ms = 300'000;
   bool dry_run = false;
 };
 BrokerLimits LimitsOf(const api::ClusterAutoscaling& autoscaling);
 
-// What is read of one broker; nothing: unknown.
+// The measured load of one broker. A field is nullopt if it is unknown.
 struct BrokerReading {
-  std::optional<double> bytes_per_second;  // of clients, in and out, since the reading before
-  std::optional<double> cpu_share;         // likewise
+  std::optional<double> bytes_per_second;  // The client traffic, in plus out, since the previous reading.
+  std::optional<double> cpu_share;         // The fraction of its CPUs that it used since then.
   std::optional<double> disk_used_bytes, disk_bytes;
 };
 
 struct BrokerObservation {
-  int64_t time_ms = 0;  // of a clock that doesn't go back
-  int32_t brokers = 0;  // that are asked for; those that aren't there have no reading
+  int64_t time_ms = 0;  // The current time on any monotonic clock.
+  int32_t brokers = 0;  // The desired number of brokers. Brokers that are down have no reading.
   std::vector<BrokerReading> readings;
-  // Why no broker may be taken away at present: a sentence; "" = nothing is in the way.
+  // The reason why no broker may be removed now, or "" if scaling in is allowed.
   std::string no_scale_in;
-  // With fewer, partitions would lose replicas.
+  // The largest replication factor that must be preserved. The load never scales the cluster below it.
   int32_t most_replicas = 1;
 };
 
-// Reasons; those of decisions to scale first.
+// The values of BrokerDecision::reason. The first six accompany a decision to scale.
 namespace broker_reason {
 inline constexpr std::string_view kBytes = "BytesPerSecond";
 inline constexpr std::string_view kCpu = "Cpu";
@@ -56,7 +64,7 @@ inline constexpr std::string_view kLeast = "MinBrokers";
 inline constexpr std::string_view kMost = "MaxBrokers";
 inline constexpr std::string_view kWithin = "WithinTargets";
 inline constexpr std::string_view kNoData = "NothingKnownYet";
-// More or fewer brokers are called for, but:
+// These explain why the cluster does not scale although a different size is required.
 inline constexpr std::string_view kAtMost = "AtMaxBrokers";
 inline constexpr std::string_view kStabilizing = "Stabilizing";
 inline constexpr std::string_view kCooldown = "Cooldown";
@@ -64,32 +72,34 @@ inline constexpr std::string_view kBusy = "ClusterIsBusy";
 }  // namespace broker_reason
 
 struct BrokerDecision {
-  bool scale = false;  // to `wanted`; in a dry run: would
+  bool scale = false;  // True if the cluster should scale to `wanted`. A dry run sets it too.
   int32_t wanted = 0;
   std::string reason;
-  std::string note;  // a sentence with the figures
+  std::string note;  // A sentence that explains the decision with the measured figures.
 };
 
+// The history that DecideBrokers() keeps between calls. Start with a default-constructed value.
 struct BrokerState {
-  // How many brokers a target calls for, smoothed; nothing: never known.
+  // The number of brokers that one target requires, before rounding.
   struct Call {
-    double out = 0;  // if what is unknown is nothing
-    double in = 0;   // if it is on target
+    double out = 0;  // Assumes that brokers without a reading are idle.
+    double in = 0;   // Assumes that they are exactly on target.
   };
   struct Smoothed {
     std::optional<Call> value;
     int64_t time_ms = 0;
   };
   Smoothed bytes, cpu;
-  // What was called for, by the greatest `out` and the greatest `in`, in whole brokers.
+  // The history of the required number of whole brokers, for scaling out and for scaling in respectively.
   SlidingExtremes least_called, most_called;
-  std::optional<int64_t> scaled_ms;  // the last change, by whomever
-  bool scaled_out = false;           // it was one to more
-  int32_t brokers = 0;               // that were asked for when last looked
+  std::optional<int64_t> scaled_ms;  // The time when the number of brokers last changed, for whatever reason.
+  bool scaled_out = false;           // True if that change was an increase.
+  int32_t brokers = 0;               // The desired number of brokers in the previous observation.
 };
 
-// To be asked at every observation, in the order of time. A change that it decides, or that somebody else has
-// made since, is known by the next observation.
+// Returns the scaling decision for the observation `seen` and updates `state`. Call it for every observation,
+// in chronological order. The caller need not report that it has scaled, because any change of the number of
+// brokers is detected in the next observation.
 BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation& seen, BrokerState& state);
 
 }  // namespace dohle::reconcile::autoscaling

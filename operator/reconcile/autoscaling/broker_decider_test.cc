@@ -24,8 +24,8 @@ using testing::HasSubstr;
 constexpr double kBrokerTarget = 50 << 20;
 constexpr int64_t kPeriodMs = 5 * kSecondMs;
 
-// A cluster under a load, in multiples of what one broker is meant for. Brokers that are added serve after a
-// minute; those that are taken away are gone at once.
+// Simulates a cluster under a load that is given in multiples of one broker's target. New brokers serve after
+// a minute, and removed brokers disappear immediately.
 class ClusterRun {
  public:
   explicit ClusterRun(int32_t brokers) : brokers_(brokers), serving_(brokers) {
@@ -78,7 +78,7 @@ class ClusterRun {
     brokers_ = decision.wanted;
   }
 
-  // The operator starts again: of its state it finds when the number was last changed.
+  // Simulates a restart of the operator, which only recovers the last scaling operation.
   void Restart() {
     const BrokerState before = std::move(state_);
     state_ = BrokerState();
@@ -86,7 +86,8 @@ class ClusterRun {
     state_.scaled_out = before.scaled_out;
   }
 
-  // How many times the number began to grow or to shrink. Whoever does so more often than the load flaps.
+  // Returns how often the cluster started to grow or shrink. It flaps if that happens more often than the
+  // load changes direction.
   int Turns() const {
     int turns = 0;
     for (size_t i = 0; i < changes_.size(); ++i) {
@@ -102,7 +103,8 @@ class ClusterRun {
   int32_t brokers_, serving_;
   int64_t now_ms_ = 0, serve_at_ms_ = 0;
   uint64_t seed_ = 1;
-  LoadShape cpu_ = Steady(0), disks_ = Steady(0);  // all that all brokers take, in what one has
+  // The total usage of all brokers, in multiples of one broker's capacity.
+  LoadShape cpu_ = Steady(0), disks_ = Steady(0);
   std::string busy_;
   std::function<bool(int32_t id)> gap_;
   std::vector<Change> changes_;
@@ -124,26 +126,26 @@ TEST(BrokerDecider, AStepDownIsFollowedAfterItsOwnStabilization) {
   ClusterRun cluster(8);
   cluster.Run(3 * kHourMs, Step(7, 3, kHourMs));
   ASSERT_EQ(cluster.changes_.size(), 1U);
-  EXPECT_EQ(cluster.changes_[0].to, 4);  // so that a tenth is left
+  EXPECT_EQ(cluster.changes_[0].to, 4);  // This leaves 10% of headroom.
   EXPECT_EQ(cluster.changes_[0].reason, broker_reason::kFewerDo);
   EXPECT_GE(cluster.changes_[0].time_ms - kHourMs, 30 * kMinuteMs);
   EXPECT_LE(cluster.changes_[0].time_ms - kHourMs, 33 * kMinuteMs);
 }
 
-TEST(BrokerDecider, AShortBurstIsNoReason) {
+TEST(BrokerDecider, IgnoresShortBurst) {
   ClusterRun cluster(3);
   cluster.Run(kDayMs, Bursts(2.5, 10, kHourMs, 30 * kSecondMs));
   EXPECT_TRUE(cluster.changes_.empty());
 }
 
-TEST(BrokerDecider, BurstsThatComeAgainKeepTheBrokers) {
+TEST(BrokerDecider, RecurringBurstsPreventScaleIn) {
   ClusterRun cluster(3);
   cluster.Run(kDayMs, Bursts(2.5, 8, 25 * kMinuteMs, 5 * kMinuteMs));
   EXPECT_EQ(cluster.brokers_, 8);
   EXPECT_LE(cluster.changes_.size(), 2U);
 }
 
-TEST(BrokerDecider, ATenthTooMuchIsNoReason) {
+TEST(BrokerDecider, IgnoresLoadWithinTolerance) {
   ClusterRun cluster(5);
   cluster.Run(kDayMs, Steady(5.4));
   EXPECT_TRUE(cluster.changes_.empty());
@@ -171,7 +173,7 @@ TEST(BrokerDecider, BoundsThatChangeAreFollowedAtOnce) {
 
 TEST(BrokerDecider, ScaleOutBeatsScaleIn) {
   ClusterRun cluster(8);
-  // Full disks call for more, though the bytes would do with fewer.
+  // Full disks require more brokers, although the throughput would allow fewer.
   cluster.limits_.disk_share = 0.5;
   cluster.disks_ = Steady(4.5);
   cluster.Run(2 * kHourMs, Steady(2));
@@ -180,7 +182,7 @@ TEST(BrokerDecider, ScaleOutBeatsScaleIn) {
   EXPECT_EQ(cluster.changes_[0].reason, broker_reason::kDisk);
 }
 
-TEST(BrokerDecider, BusyProcessorsCallForMoreAndIdleOnesForFewer) {
+TEST(BrokerDecider, ScalesOnCpuUsage) {
   ClusterRun cluster(3);
   cluster.limits_.cpu_share = 0.5;
   cluster.cpu_ = Step(2.4, 0.9, kHourMs);
@@ -193,7 +195,7 @@ TEST(BrokerDecider, BusyProcessorsCallForMoreAndIdleOnesForFewer) {
   EXPECT_GE(cluster.changes_[1].time_ms - kHourMs, 30 * kMinuteMs);
 }
 
-TEST(BrokerDecider, BrokersAreAddedAtOnceAfterSomeWereTakenAway) {
+TEST(BrokerDecider, ScalesOutWithoutCooldownAfterScaleIn) {
   ClusterRun cluster(8);
   while (cluster.changes_.empty()) cluster.Run(cluster.now_ms_ + kPeriodMs, Steady(2));
   EXPECT_EQ(cluster.brokers_, 3);
@@ -211,14 +213,14 @@ TEST(BrokerDecider, ABusyClusterLosesNoBroker) {
   EXPECT_EQ(cluster.reason_, broker_reason::kBusy);
 }
 
-TEST(BrokerDecider, ASilentBrokerIsNoReasonToTakeBrokersAway) {
+TEST(BrokerDecider, MissingReadingsDoNotCauseScaleIn) {
   ClusterRun cluster(6);
-  cluster.gap_ = [](int32_t id) { return id != 0; };  // five of six are silent
+  cluster.gap_ = [](int32_t id) { return id != 0; };  // Five of six brokers have no reading.
   cluster.Run(kDayMs, Steady(5.5));
   EXPECT_TRUE(cluster.changes_.empty());
 }
 
-TEST(BrokerDecider, WithoutAnySensorNothingIsDone) {
+TEST(BrokerDecider, DoesNothingWithoutReadings) {
   ClusterRun cluster(6);
   cluster.gap_ = [](int32_t) { return true; };
   cluster.Run(kDayMs, Steady(1));
@@ -226,7 +228,7 @@ TEST(BrokerDecider, WithoutAnySensorNothingIsDone) {
   EXPECT_EQ(cluster.reason_, broker_reason::kNoData);
 }
 
-TEST(BrokerDecider, AGapInTheLooksBeginsTheScaleInWindowAnew) {
+TEST(BrokerDecider, GapInObservationsRestartsScaleInWindow) {
   ClusterRun cluster(8);
   cluster.Run(29 * kMinuteMs, Steady(2));
   cluster.now_ms_ += 5 * kMinuteMs;
@@ -236,7 +238,7 @@ TEST(BrokerDecider, AGapInTheLooksBeginsTheScaleInWindowAnew) {
   EXPECT_GE(cluster.changes_[0].time_ms - again_ms, 30 * kMinuteMs);
 }
 
-TEST(BrokerDecider, ADryRunSaysItAndChangesNothing) {
+TEST(BrokerDecider, DryRunReportsWithoutScaling) {
   ClusterRun cluster(3);
   cluster.limits_.dry_run = true;
   cluster.Run(kHourMs, Steady(8));
@@ -245,9 +247,9 @@ TEST(BrokerDecider, ADryRunSaysItAndChangesNothing) {
   for (const auto& change : cluster.changes_) EXPECT_EQ(change.to, 8);
 }
 
-// Days of load with noise, silent sensors, operators that start again: no flapping, nothing against the
-// rules.
-TEST(BrokerDecider, DaysUnderNoiseTurnNoMoreThanTheLoad) {
+// Simulates days of load with noise, missing readings and operator restarts. The cluster must neither flap
+// nor violate its cooldown.
+TEST(BrokerDecider, DoesNotFlapUnderNoise) {
   const uint64_t seed = env::TestSeed();
   std::mt19937_64 random(seed);
   std::uniform_real_distribution<double> share(0, 1);
@@ -263,7 +265,7 @@ TEST(BrokerDecider, DaysUnderNoiseTurnNoMoreThanTheLoad) {
                             : kind == 1 ? Sine(peak * 0.6, peak * 0.4, kDayMs)
                             : kind == 2 ? Bursts(peak / 3, peak, 4 * kHourMs, 20 * kMinuteMs)
                                         : Steady(peak);
-    // With as many as the load takes at first: finding them is no turn of the load.
+    // Start at the right size, so that the initial adjustment does not count as a change of direction.
     ClusterRun cluster(std::max(3, static_cast<int32_t>(std::ceil(shape(0)))));
     cluster.seed_ = random();
     auto gap_random = std::make_shared<std::mt19937_64>(random());
@@ -272,8 +274,9 @@ TEST(BrokerDecider, DaysUnderNoiseTurnNoMoreThanTheLoad) {
       cluster.Run((day + 1) * kDayMs / 2, shape, noise);
       cluster.Restart();
     }
-    // The load's own turns: a day of work rises and falls once, after what is left of the evening before; the
-    // sine rises once more at the end; there are six bursts a day; what is steady has its noise found once.
+    // The expected changes of direction follow the load. A working day and the sine rise and fall once a day,
+    // plus once at the beginning or the end. There are six bursts a day. A steady load adapts once to its
+    // noise.
     const int turns = kind == 2 ? 12 * kDays : kind == 3 ? 1 : 2 * kDays + 1;
     EXPECT_LE(cluster.Turns(), turns);
     for (size_t i = 1; i < cluster.changes_.size(); ++i) {
@@ -286,8 +289,8 @@ TEST(BrokerDecider, DaysUnderNoiseTurnNoMoreThanTheLoad) {
   }
 }
 
-// What real clients did to bytes, CPU and disks, again and again: it comes and goes within minutes, so the
-// brokers that it takes are found once and stay.
+// Repeats a recording of the throughput, CPU and disk usage of real clients. That load varies within minutes,
+// so the cluster must find its size once and keep it.
 TEST(BrokerDecider, ARecordedLoadIsFollowedOnce) {
   for (const double size : {1.0, 2.0, 3.0, 4.5, 6.0, 8.0, 10.0}) {
     SCOPED_TRACE(size);
@@ -302,8 +305,8 @@ TEST(BrokerDecider, ARecordedLoadIsFollowedOnce) {
   }
 }
 
-// The same, but the more the busier the hour: once up and once down a day.
-TEST(BrokerDecider, DaysOfARecordedLoadTurnOnceUpAndOnceDown) {
+// Modulates the recording with the shape of a working day. The cluster must grow once and shrink once a day.
+TEST(BrokerDecider, ScalesUpAndDownOnceADayUnderRecordedLoad) {
   constexpr int kDays = 3;
   const LoadShape minutes = Replay(Recorded::kBytesInAndOut, 1, kPeriodMs);
   for (const double peak : Scaled<std::vector<double>>({5.5, 10.0}, {4.0, 5.5, 7.0, 8.5, 10.0, 11.5})) {

@@ -8,7 +8,7 @@
 namespace dohle::reconcile::autoscaling {
 namespace {
 
-constexpr size_t kMostBytesOfLine = 4096;  // lines that are looked at are short
+constexpr size_t kMostBytesOfLine = 4096;  // The lines of interest are much shorter.
 
 std::optional<double> ValueOf(std::string_view line, std::string_view name) {
   if (!line.starts_with(name) || line.size() <= name.size() || line[name.size()] != ' ') return std::nullopt;

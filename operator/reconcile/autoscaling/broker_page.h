@@ -1,4 +1,5 @@
-// What a broker's metrics page says of its load as a whole, and how fast that goes. Pure.
+// Parses the total load of a broker from its Prometheus metrics page and computes rates from it. These
+// classes do no I/O and are not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -10,36 +11,39 @@
 
 namespace dohle::reconcile::autoscaling {
 
-// Counters since the broker began; nothing: not on the page.
+// The counters of one broker since its start. A field is nullopt if the page does not contain it.
 struct BrokerTotals {
-  std::optional<double> cpu_seconds;  // process_cpu_seconds_total
-  std::optional<double> bytes_in;     // kafka_server_brokertopicmetrics_bytesin_total, of all topics
-  std::optional<double> bytes_out;    // likewise
+  std::optional<double> cpu_seconds;  // process_cpu_seconds_total.
+  std::optional<double> bytes_in;     // kafka_server_brokertopicmetrics_bytesin_total, for all topics.
+  std::optional<double> bytes_out;    // kafka_server_brokertopicmetrics_bytesout_total, for all topics.
 };
 
-// Reads a page of Prometheus' text format 0.0.4 that comes piece by piece.
+// An incremental parser for the Prometheus text format 0.0.4.
 class BrokerPageReader {
  public:
+  // Parses the next piece of the page. A piece may end in the middle of a line.
   void Take(std::string_view piece);
-  // Nothing more comes.
+  // Finishes the page and returns its counters.
   BrokerTotals End();
 
  private:
   void TakeLine(std::string_view line);
-  std::string line_;  // that isn't whole yet
+  std::string line_;  // The incomplete last line.
   BrokerTotals totals_;
 };
 
 struct BrokerRates {
-  std::optional<double> cpu;               // seconds of CPU a second
-  std::optional<double> bytes_per_second;  // in and out
+  std::optional<double> cpu;               // The CPU time in seconds per second.
+  std::optional<double> bytes_per_second;  // The sum of bytes in and bytes out.
 };
 
-// Of several brokers, by a name.
+// Computes rates from consecutive readings of several brokers, which are identified by name.
 class BrokerRateMeter {
  public:
-  // Since the look before, if there was one and no counter has begun again since.
+  // Records a reading and returns the rates since the previous one. A rate is nullopt for the first reading
+  // and after its counter was reset.
   BrokerRates Add(const std::string& broker, int64_t time_ms, const BrokerTotals& totals);
+  // Forgets all brokers that are not in `brokers`.
   void KeepOnly(const std::vector<std::string>& brokers);
 
  private:

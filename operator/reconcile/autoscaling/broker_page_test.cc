@@ -13,7 +13,7 @@ constexpr std::string_view kPage =
     "kafka_server_brokertopicmetrics_bytesin_total{topic=\"a\"} 7\n"
     "kafka_server_brokertopicmetrics_bytesout_total 3 1700000000000";
 
-TEST(BrokerPage, IsReadHoweverItIsCut) {
+TEST(BrokerPage, ParsesPageSplitAtAnyPosition) {
   for (size_t step = 1; step < kPage.size(); step += 7) {
     BrokerPageReader reader;
     for (size_t at = 0; at < kPage.size(); at += step) reader.Take(kPage.substr(at, step));
@@ -24,7 +24,7 @@ TEST(BrokerPage, IsReadHoweverItIsCut) {
   }
 }
 
-TEST(BrokerPage, RatesAreThoseBetweenTwoLooks) {
+TEST(BrokerPage, ComputesRatesBetweenTwoReadings) {
   BrokerRateMeter meter;
   EXPECT_FALSE(meter.Add("a", 1000, {1, 100, 10}).cpu.has_value());
   const BrokerRates rates = meter.Add("a", 3000, {2, 300, 30});
@@ -32,7 +32,7 @@ TEST(BrokerPage, RatesAreThoseBetweenTwoLooks) {
   EXPECT_EQ(rates.bytes_per_second, 110);
 }
 
-TEST(BrokerPage, ACounterThatBeganAgainIsUnknown) {
+TEST(BrokerPage, RateIsUnknownAfterCounterReset) {
   BrokerRateMeter meter;
   meter.Add("a", 1000, {100, 100, 10});
   const BrokerRates rates = meter.Add("a", 2000, {1, 300, 30});
@@ -41,7 +41,7 @@ TEST(BrokerPage, ACounterThatBeganAgainIsUnknown) {
   EXPECT_EQ(meter.Add("a", 3000, {2, 300, 30}).cpu, 1);
 }
 
-TEST(BrokerPage, ABrokerThatWasGoneBeginsAnew) {
+TEST(BrokerPage, ForgetsRemovedBroker) {
   BrokerRateMeter meter;
   meter.Add("a", 1000, {1, 100, 10});
   meter.KeepOnly({"b"});

@@ -19,10 +19,10 @@ namespace {
 constexpr absl::Duration kScrapeTimeout = absl::Seconds(3);
 constexpr size_t kMostPageBytes = size_t{32} << 20;
 constexpr int64_t kDisksMs = 30'000;
-// What changes with every look isn't written with every look.
+// The minimum interval between status writes without scaling. The figures change with every observation.
 constexpr int64_t kStatusMs = 30'000;
 constexpr int64_t kRetryMs = 60'000;
-// In a dry run fewer brokers than were advised are a new advice only after so long.
+// In a dry run, a recommendation is replaced by a lower one only after this time.
 constexpr int64_t kAdviceMs = 600'000;
 
 k8s::Json EncodeScaling(const api::AutoscalingStatus& status) {
@@ -89,7 +89,7 @@ env::Task<void> BrokerScaler::Run(env::StopSignal* stop) {
       } else if (!cluster->spec.paused && !cluster->meta.deleting() && cluster->faults.empty() &&
                  !cluster->brokers_omitted) {
         ClusterOf(*cluster).busy = true;
-        // One that doesn't answer holds up no other.
+        // Each cluster has its own task, so that an unresponsive one does not delay the others.
         env::Spawn(parts_.executor, Look(cluster));
       }
       if (stop->stopped()) co_return;
@@ -109,7 +109,8 @@ BrokerScaler::Cluster& BrokerScaler::ClusterOf(const ClusterResource& resource) 
     const int64_t ago_ms =
         std::max<int64_t>(parts_.executor.clock().WallTimeMs() - cluster.status->scaled_ms, 0);
     cluster.state.scaled_ms = NowMs() - ago_ms;
-    cluster.state.scaled_out = true;  // if it wasn't, the next one waits for no harm
+    // The direction is not recorded. Assuming a scale-out only delays the next one until the cooldown ends.
+    cluster.state.scaled_out = true;
   }
   return cluster;
 }
@@ -141,7 +142,7 @@ env::Task<BrokerObservation> BrokerScaler::Observe(Ref resource, Cluster* cluste
   seen.readings.insert(seen.readings.end(), cluster->disks.begin(), cluster->disks.end());
   seen.time_ms = NowMs();
   seen.most_replicas = cluster->most_replicas;
-  // As it is now: what was written meanwhile is known.
+  // Read the Cluster again, because it may have changed during the requests above.
   const Ref now = parts_.clusters.Get(resource->meta.name);
   seen.brokers = now == nullptr ? resource->spec.brokers : now->spec.brokers;
   seen.no_scale_in = WhyNoScaleIn(now == nullptr ? *resource : *now);
@@ -214,7 +215,7 @@ env::Task<void> BrokerScaler::Act(Ref resource, Cluster* cluster, BrokerDecision
   co_await WriteStatus(resource, std::move(status));
 }
 
-// `decision` doesn't scale any more if that was refused.
+// Writes the new number of brokers. Clears `decision->scale` if the API server rejects the write.
 env::Task<void> BrokerScaler::Scale(Ref resource, Cluster* cluster, BrokerDecision* decision) {
   const k8s::ObjectName name = resource->meta.name;
   k8s::Json patch = k8s::Json::object();
@@ -237,7 +238,7 @@ env::Task<void> BrokerScaler::Scale(Ref resource, Cluster* cluster, BrokerDecisi
             decision->wanted, decision->note);
 }
 
-// Nothing: the part of the status that is ours is taken away.
+// Writes status.autoscaling, or removes it if `status` is nullopt.
 env::Task<void> BrokerScaler::WriteStatus(Ref resource, std::optional<api::AutoscalingStatus> status) {
   k8s::Json object = k8s::NewObject(k8s::kClusters, resource->meta.name);
   object["metadata"]["uid"] = resource->meta.uid;

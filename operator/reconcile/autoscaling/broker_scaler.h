@@ -1,10 +1,12 @@
-// Scales Clusters that have spec.autoscaling: looks at the load of their brokers every few seconds, and
-// writes the number that broker_decider.h comes to to the scale subresource, as a HorizontalPodAutoscaler
-// would. Whatever follows from that is the ClusterReconciler's. It writes status.autoscaling, too, under a
-// field manager of its own. One executor.
+// The autoscaler for Clusters that have spec.autoscaling. It measures the load of their brokers every few
+// seconds and writes the result of DecideBrokers() to the scale subresource, as a HorizontalPodAutoscaler
+// would. The ClusterReconciler then adds or removes the brokers. The autoscaler also writes
+// status.autoscaling, with its own field manager.
 //
-// After a restart of the operator the windows of stabilization begin anew; when a Cluster was scaled last is
-// read of its status.
+// After a restart of the operator, the stabilization windows start again. The time of the last scaling
+// operation is recovered from the status.
+//
+// BrokerScaler is not thread-safe. It must be used on one executor.
 #pragma once
 
 #include <cstdint>
@@ -34,7 +36,7 @@ inline constexpr absl::Duration kBrokerLookInterval = absl::Seconds(5);
 
 class BrokerScaler {
  public:
-  // All outlive it.
+  // The dependencies of the autoscaler. All referenced objects must outlive it.
   struct Parts {
     env::Env& env;
     env::Executor& executor;
@@ -42,17 +44,18 @@ class BrokerScaler {
     EventSink& events;
     KafkaClients& kafka;
     const runtime::Informer<ClusterResource>& clusters;
-    // Where the brokers that are ready show their metrics.
+    // Returns the metrics endpoints of a Cluster's ready brokers.
     std::function<std::vector<env::Endpoint>(const k8s::ObjectName& cluster)> metrics_pages;
-    // "host:port" of a broker that is ready.
+    // Returns the "host:port" of a ready broker, or nullopt if there is none.
     std::function<std::optional<std::string>(const k8s::ObjectName& cluster)> address;
+    // Returns true if this operator is the elected leader.
     std::function<bool()> may_act;
     // Returns the objects that belong to a Cluster. The scaler reads the sizes of the claims.
     std::function<LiveObjects(const k8s::ObjectName& cluster)> live;
   };
   explicit BrokerScaler(Parts parts) : parts_(std::move(parts)) {}
 
-  // Until `stop`.
+  // Runs the autoscaler until `stop` is signalled.
   env::Task<void> Run(env::StopSignal* stop);
 
  private:
@@ -64,10 +67,10 @@ class BrokerScaler {
     std::vector<BrokerReading> disks;
     int32_t most_replicas = 1;
     std::optional<int64_t> disks_ms;
-    std::optional<api::AutoscalingStatus> status;  // as written last
+    std::optional<api::AutoscalingStatus> status;  // The status that was last written.
     int64_t written_ms = 0;
     int64_t retry_ms = 0;
-    bool busy = false;  // it is being looked at
+    bool busy = false;  // True while this cluster is being evaluated.
   };
 
   env::Task<void> Look(Ref resource);
@@ -85,11 +88,11 @@ class BrokerScaler {
   std::map<k8s::ObjectName, Cluster> clusters_;
 };
 
-// Pure: how many CPUs a broker may take, by core/v1 ResourceRequirements: its limit, else its request, else
-// one.
+// Returns the number of CPUs of a broker with the given core/v1 ResourceRequirements. The result is the limit
+// if it is set, otherwise the request, and otherwise 1.
 double CoresOf(const api::RawJson& resources);
 
-// Pure: why no broker may be taken away of a Cluster that looks so; "" = nothing is in the way.
+// Returns why the status of `cluster` forbids removing a broker now, or "" if it does not.
 std::string WhyNoScaleIn(const ClusterResource& cluster);
 
 }  // namespace dohle::reconcile::autoscaling

@@ -1,4 +1,4 @@
-// Figures of decisions: whole ones, and those for people in their notes. Pure.
+// Rounds and formats the numbers in autoscaling decisions.
 #pragma once
 
 #include <cstdint>
@@ -6,11 +6,12 @@
 
 namespace dohle::reconcile::autoscaling {
 
-// To a whole number, `most` at most; a billionth more than one is that one.
+// Rounds `count` up to an integer and limits it to `most`. An excess of up to 1e-9 is treated as a rounding
+// error and ignored.
 int32_t RoundedUp(double count, double most);
 
-std::string Bytes(double bytes);                 // "12.3 MiB"
-std::string PerSecond(double bytes_per_second);  // "12.3 MiB/s"
-std::string Seconds(int64_t ms);                 // "3 s", "2.5 s"
+std::string Bytes(double bytes);                 // Returns text such as "12.3 MiB".
+std::string PerSecond(double bytes_per_second);  // Returns text such as "12.3 MiB/s".
+std::string Seconds(int64_t ms);                 // Returns text such as "3 s" or "2.5 s".
 
 }  // namespace dohle::reconcile::autoscaling

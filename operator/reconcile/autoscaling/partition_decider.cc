@@ -13,7 +13,7 @@
 namespace dohle::reconcile::autoscaling {
 namespace {
 
-// How long the load must exceed the target by how much.
+// The load must exceed the target by `factor` for `window_ms`.
 struct Evidence {
   int64_t window_ms;
   double factor;
@@ -21,9 +21,9 @@ struct Evidence {
 constexpr std::array<Evidence, 3> kEvidence = {{{3'000, 2.0}, {15'000, 1.4}, {60'000, 1.1}}};
 constexpr double kLeastGrowth = 1.5;
 constexpr double kMostGrowthForLag = 2.0;
-// Between two growths: what the first one does must be seen.
+// The minimum time between two growth steps, so that the effect of the first one can be observed.
 constexpr int64_t kPauseMs = 10'000;
-// Lag moves in the steps of commits, which are 5 s by default.
+// Lag is evaluated over a long window, because it only changes with commits, which are 5 s apart by default.
 constexpr int64_t kLagStretchMs = 30'000;
 constexpr int64_t kLagHoldsMs = 45'000;
 constexpr int64_t kCatchingUpMs = 120'000;
@@ -44,7 +44,7 @@ std::optional<PartitionDecision> ByBytes(const PartitionLimits& limits, const Pa
   const double meant = limits.bytes_per_second * seen.partitions;
   std::optional<PartitionDecision> found;
   for (const Evidence& evidence : kEvidence) {
-    // A window has three looks or more, however seldom they are.
+    // A window spans at least three observations, however far apart they are.
     const int64_t window_ms = std::max(evidence.window_ms, 3 * state.bytes.last_length_ms());
     const auto thirds = state.bytes.LastThirds(window_ms);
     if (!thirds || thirds->least < evidence.factor * meant) continue;
@@ -84,7 +84,7 @@ LagFigures FiguresOf(const GroupLag& group, const PartitionState::Group& before,
   return figures;
 }
 
-// What a stretch of looks at a group that was behind all the time comes to; nothing: it is catching up.
+// Evaluates a group that has lagged for a whole window. Returns nullopt if the group will catch up soon.
 std::optional<PartitionDecision> ByGroup(const PartitionLimits& limits, const PartitionObservation& seen,
                                          const GroupLag& group, const PartitionState::Group& before) {
   const LagFigures now = FiguresOf(group, before, limits.lag_seconds);
@@ -120,7 +120,7 @@ std::optional<PartitionDecision> ByGroup(const PartitionLimits& limits, const Pa
   const auto consumed = static_cast<double>(now.consumed);
   const double produced = consumed + static_cast<double>(now.records - before.records);
   double wanted = consumed > 0 ? seen.partitions * produced / consumed : 0;
-  // Consumers beyond the partitions are idle: they say how many there are to work.
+  // Consumers in excess of the partitions are idle, and more partitions would put them to work.
   wanted = std::max(wanted, static_cast<double>(*group.members));
   wanted = std::min(wanted, kMostGrowthForLag * seen.partitions);
   return PartitionDecision{true, AtLeastByHalf(seen.partitions, wanted), std::string(partition_reason::kLag),
@@ -146,7 +146,7 @@ PartitionState::Group Begin(const GroupLag& group, int64_t now_ms) {
   return begun;
 }
 
-// A group counts that was behind at every look of a stretch.
+// Updates the lag state. A group is evaluated only if it lagged in every observation of a window.
 void TakeGroups(const PartitionLimits& limits, const PartitionObservation& seen, PartitionState& state) {
   if (limits.lag_seconds <= 0 || !seen.groups) return;
   std::map<std::string, PartitionState::Group> still_behind;
@@ -180,7 +180,7 @@ std::optional<PartitionDecision> ByLag(const PartitionObservation& seen, const P
   return state.lag;
 }
 
-// Growth is called for: what stands in its way?
+// Applies the key order and the limits to a decision to grow.
 PartitionDecision Bounded(const PartitionLimits& limits, const PartitionObservation& seen,
                           PartitionDecision decision) {
   const auto held = [&](std::string_view why, std::string note) {
@@ -225,7 +225,7 @@ PartitionDecision DecideNow(const PartitionLimits& limits, const PartitionObserv
   return Stay(seen, partition_reason::kWithin, "The topic has enough partitions for its load.");
 }
 
-// What holds growth up is told steadily, though the load that calls for it comes and goes.
+// Keeps reporting why growth is prevented while the load fluctuates around the threshold.
 PartitionDecision Held(const PartitionObservation& seen, PartitionDecision decision, PartitionState& state) {
   const bool holds =
       decision.reason != partition_reason::kWithin && decision.reason != partition_reason::kNoData;
@@ -274,7 +274,7 @@ PartitionDecision DecidePartitions(const PartitionLimits& limits, const Partitio
   if (decision.grow) {
     state.grown_ms = seen.time_ms;
     state.held_ms.reset();
-    // Lag must call again, with the consumers that there are for the new ones.
+    // Measure the lag from scratch, because the group will rebalance over the new partitions.
     state.lag.reset();
     state.groups.clear();
     return decision;

@@ -1,14 +1,15 @@
-// Whether a topic needs more partitions, and how many: from what is seen of its load over time. Pure; the
-// state is plain data that belongs to one topic.
+// Decides from the load over time whether a topic needs more partitions. The logic is pure, and its state is
+// plain data that belongs to one topic. Partitions cannot be removed again, so it prefers growing late to
+// growing needlessly.
 //
-// The more the load exceeds what the partitions are meant for, the sooner the topic grows: twice as much for
-// 3 seconds, 1.4 times as much for 15, 1.1 times as much for a minute. Each third of that time must show it,
-// and the median of the thirds is what the topic grows to, by half at least: so a load that rises from A to B
-// makes it grow log1.5(B/A)+1 times at most, and a spike never. What can't be taken back is done late rather
-// than for nothing.
+// The further the throughput exceeds the target, the sooner the topic grows. It must be 2 times the target
+// for 3 seconds, 1.4 times for 15 seconds, or 1.1 times for a minute. Each third of the window must exceed
+// that threshold, so a spike never causes growth. The new size is based on the median of the thirds and is at
+// least 1.5 times the old size. A load that rises from A to B therefore causes at most log1.5(B/A) + 1 steps.
 //
-// Lag calls for partitions only where they help: the group has a consumer for each of them, all get on, most
-// are behind, and it isn't catching up.
+// Consumer lag causes growth only if more partitions would help. The group must have at least one consumer
+// for each partition, no partition may be stuck, at least half of the partitions must lag, and the group must
+// not be about to catch up.
 #pragma once
 
 #include <cstdint>
@@ -22,52 +23,53 @@
 
 namespace dohle::reconcile::autoscaling {
 
-// How many replicas a broker is asked to hold at most: what Kafka's people recommend.
+// The maximum number of replicas per broker, as recommended for Apache Kafka.
 inline constexpr int64_t kMostReplicasOfBroker = 4000;
 
+// The autoscaling settings of a Topic. A target of 0 is disabled.
 struct PartitionLimits {
-  int32_t most = 1;             // partitions
-  double bytes_per_second = 0;  // of each partition; 0 = no target
-  double lag_seconds = 0;       // likewise
+  int32_t most = 1;             // The maximum number of partitions.
+  double bytes_per_second = 0;  // The target produce rate of each partition.
+  double lag_seconds = 0;       // The target consumer lag.
   api::KeyOrder key_order = api::KeyOrder::kStrict;
 };
 PartitionLimits LimitsOf(const api::TopicAutoscaling& autoscaling);
 
-// One consumer group on the topic.
+// The lag of one consumer group on the topic.
 struct GroupLag {
   struct Partition {
     int32_t index = 0;
     int64_t committed = 0;
-    int64_t records = 0;  // behind
-    double seconds = 0;   // likewise
+    int64_t records = 0;  // The lag in records.
+    double seconds = 0;   // The lag in seconds.
   };
   std::string group;
-  std::optional<int> members;  // nothing: unknown
+  std::optional<int> members;  // The number of consumers, or nullopt if unknown.
   std::vector<Partition> partitions;
 };
 
 struct PartitionObservation {
-  int64_t time_ms = 0;  // of a clock that doesn't go back
+  int64_t time_ms = 0;  // The current time on any monotonic clock.
   int32_t partitions = 0;
-  // What producers brought since the observation before; nothing: unknown.
+  // The produce rate since the previous observation, or nullopt if unknown.
   std::optional<double> bytes_in_per_second;
-  std::optional<bool> has_records;  // or has had; nothing: unknown
-  int32_t room = INT32_MAX;         // partitions that the cluster's brokers can hold of this topic
-  // Nothing: not looked at this time. Looks are some seconds apart.
+  std::optional<bool> has_records;  // True if the topic has ever had a record, or nullopt if unknown.
+  int32_t room = INT32_MAX;         // The most partitions that the brokers can hold for this topic.
+  // The consumer groups, or nullopt if there is no new measurement. Lag is measured only every few seconds.
   std::optional<std::vector<GroupLag>> groups;
 };
 
-// Reasons; those of decisions to grow first.
+// The values of PartitionDecision::reason. The first two accompany a decision to grow.
 namespace partition_reason {
 inline constexpr std::string_view kBytes = "BytesPerSecond";
 inline constexpr std::string_view kLag = "Lag";
 inline constexpr std::string_view kWithin = "WithinTargets";
 inline constexpr std::string_view kNoData = "NothingKnownYet";
-// More partitions are called for, but:
+// These explain why the topic does not grow although the load requires it.
 inline constexpr std::string_view kMost = "MaxPartitions";
 inline constexpr std::string_view kRoom = "ClusterIsFull";
 inline constexpr std::string_view kKeyOrder = "KeyOrderStrict";
-// A group is behind, but partitions wouldn't help:
+// These explain why more partitions would not help a lagging group.
 inline constexpr std::string_view kFewConsumers = "FewerConsumersThanPartitions";
 inline constexpr std::string_view kUnknownConsumers = "ConsumersUnknown";
 inline constexpr std::string_view kStuck = "ConsumerStuck";
@@ -76,31 +78,34 @@ inline constexpr std::string_view kUneven = "FewPartitionsBehind";
 
 struct PartitionDecision {
   bool grow = false;
-  int32_t wanted = 0;  // partitions that the load asks for; as many as there are or more
+  int32_t wanted = 0;  // The number of partitions that the load requires. It is at least the current number.
   std::string reason;
-  std::string note;  // a sentence with the figures
+  std::string note;  // A sentence that explains the decision with the measured figures.
 };
 
+// The history that DecidePartitions() keeps between calls. Start with a default-constructed value.
 struct PartitionState {
   RateTrail bytes{60'000};
   int64_t last_ms = -1;
   std::optional<int64_t> grown_ms;
-  // What held growth up last: it is told until it has been gone for ten minutes, so that it doesn't flicker.
+  // The last decision in which something prevented growth. It is reported for ten more minutes after the
+  // cause has disappeared, so that the status does not flap.
   PartitionDecision held;
   std::optional<int64_t> held_ms;
 
-  // A group that is behind: what it had committed when its present stretch of looks began.
+  // The state of a lagging group at the start of its current evaluation window.
   struct Group {
     int64_t since_ms = 0;
     int64_t records = 0;
     std::map<int32_t, int64_t> committed;
   };
   std::map<std::string, Group> groups;
-  std::optional<PartitionDecision> lag;  // what the last whole stretch of looks came to
+  std::optional<PartitionDecision> lag;  // The result of the last complete evaluation window.
   int64_t lag_ms = 0;
 };
 
-// To be asked at every observation, in the order of time.
+// Returns the decision for the observation `seen` and updates `state`. Call it for every observation, in
+// chronological order.
 PartitionDecision DecidePartitions(const PartitionLimits& limits, const PartitionObservation& seen,
                                    PartitionState& state);
 

@@ -23,7 +23,7 @@ using testing::HasSubstr;
 
 constexpr double kPartitionTarget = 1 << 20;
 
-// A topic under a load, in multiples of what one partition is meant for.
+// Simulates a topic under a load that is given in multiples of one partition's target.
 class TopicRun {
  public:
   explicit TopicRun(int32_t partitions, int32_t most = 64) : partitions_(partitions) {
@@ -49,7 +49,7 @@ class TopicRun {
       Look(rate);
     }
   }
-  // The shortest load that counts is one of three looks, of which one may be missing.
+  // Tracks the highest sustained load. It must last for three observations, of which one may be missing.
   void NoteSustained(std::optional<double> rate) {
     last_ = {last_[1], last_[2], rate};
     double sum = 0;
@@ -85,11 +85,11 @@ class TopicRun {
   int64_t now_ms_ = 0;
   int64_t period_ms_ = kSecondMs;
   std::array<std::optional<double>, 3> last_;
-  double sustained_ = 0;  // the most that lasted, in partitions
+  double sustained_ = 0;  // The highest sustained load, in partitions.
   uint64_t seed_ = 1;
   std::function<bool(int64_t)> gap_;
   std::vector<Growth> growths_;
-  std::vector<std::string> told_;  // reasons of not growing, as they follow each other
+  std::vector<std::string> told_;  // The sequence of reasons for not growing.
 };
 
 TEST(PartitionDecider, ABurstOfFourTimesTheLoadGetsFourTimesThePartitionsInSeconds) {
@@ -102,7 +102,7 @@ TEST(PartitionDecider, ABurstOfFourTimesTheLoadGetsFourTimesThePartitionsInSecon
               HasSubstr("16.0 MiB/s for 3 s, which is 4.0 MiB/s for each of 4 partitions"));
 }
 
-TEST(PartitionDecider, ASlowSensorTakesThreeLooks) {
+TEST(PartitionDecider, NeedsThreeObservationsWhenSamplingIsSlow) {
   TopicRun topic(4);
   topic.period_ms_ = 5 * kSecondMs;
   topic.Run(kHourMs, Step(3.6, 16, kMinuteMs));
@@ -110,7 +110,7 @@ TEST(PartitionDecider, ASlowSensorTakesThreeLooks) {
   EXPECT_LE(topic.growths_[0].time_ms - kMinuteMs, 15 * kSecondMs);
 }
 
-TEST(PartitionDecider, ALittleTooMuchTakesAMinute) {
+TEST(PartitionDecider, SlightOverloadNeedsAMinute) {
   TopicRun topic(4);
   topic.Run(kHourMs, Step(3.6, 4.8, kMinuteMs));
   ASSERT_EQ(topic.growths_.size(), 1U);
@@ -119,21 +119,21 @@ TEST(PartitionDecider, ALittleTooMuchTakesAMinute) {
   EXPECT_LE(topic.growths_[0].time_ms - kMinuteMs, 70 * kSecondMs);
 }
 
-TEST(PartitionDecider, ASpikeIsNoReason) {
+TEST(PartitionDecider, IgnoresSpikes) {
   TopicRun topic(4);
   // One second in ten is seven times as busy.
   topic.Run(kHourMs, Bursts(2, 14, 10 * kSecondMs, kSecondMs));
   EXPECT_TRUE(topic.growths_.empty());
 }
 
-TEST(PartitionDecider, ARampGrowsInStepsOfHalfAtLeast) {
+TEST(PartitionDecider, GrowsByAtLeastHalfOnRamp) {
   TopicRun topic(2);
   topic.Run(3 * kHourMs, Ramp(1, 60, 0, 2 * kHourMs));
-  EXPECT_GE(topic.partitions_, 54);  // within a tenth
+  EXPECT_GE(topic.partitions_, 54);  // This is within 10% of the load.
   EXPECT_LE(topic.growths_.size(), 1 + std::ceil(std::log(60.0) / std::log(1.5)));
 }
 
-TEST(PartitionDecider, NeverGrowsBeyondTheMost) {
+TEST(PartitionDecider, NeverExceedsMaxPartitions) {
   TopicRun topic(4, 10);
   topic.Run(kHourMs, Steady(100));
   EXPECT_EQ(topic.partitions_, 10);
@@ -158,23 +158,23 @@ TEST(PartitionDecider, StrictOrderOfKeysForbidsGrowthOnceThereAreRecords) {
   EXPECT_EQ(topic.state_.held.wanted, 100);
 }
 
-TEST(PartitionDecider, WhatHoldsItUpDoesntFlickerUnderNoise) {
+TEST(PartitionDecider, BlockingReasonDoesNotFlapUnderNoise) {
   TopicRun topic(4, 4);
   topic.seed_ = env::TestSeed();
   SCOPED_TRACE(testing::Message() << "DOHLE_SEED=" << topic.seed_);
-  // Right at the edge: the load calls for more now and then.
+  // The load is right at the threshold and exceeds it now and then.
   topic.Run(6 * kHourMs, Steady(4.5), 0.3);
   EXPECT_LE(topic.told_.size(), 100U);
 }
 
-TEST(PartitionDecider, SensorGapsAreNoLoad) {
+TEST(PartitionDecider, DoesNotGrowWithIncompleteSamples) {
   TopicRun topic(4);
   topic.gap_ = [](int64_t time_ms) { return time_ms % (2 * kSecondMs) == 0; };
   topic.Run(kHourMs, Steady(100));
   EXPECT_TRUE(topic.growths_.empty()) << "half of the time is unknown";
 }
 
-TEST(PartitionDecider, AnOperatorThatStartsAgainGrowsNothingTwice) {
+TEST(PartitionDecider, DoesNotGrowAgainAfterOperatorRestart) {
   TopicRun topic(4);
   topic.Run(2 * kMinuteMs, Step(3.6, 16, kMinuteMs));
   topic.state_ = PartitionState();
@@ -192,7 +192,7 @@ TEST(PartitionDecider, ARestartJustAfterTheBurstBeganCostsSecondsOnly) {
   EXPECT_LE(topic.growths_[0].time_ms - kMinuteMs, 7 * kSecondMs);
 }
 
-// Weeks of load under all kinds of noise: what is decided stays few, and fits the load.
+// Simulates days of noisy load. The topic must grow in few steps and end at a size that fits the load.
 TEST(PartitionDecider, DaysUnderNoiseTakeFewDecisions) {
   const uint64_t seed = env::TestSeed();
   std::mt19937_64 random(seed);
@@ -212,19 +212,18 @@ TEST(PartitionDecider, DaysUnderNoiseTakeFewDecisions) {
                             : kind == 1 ? Sine(peak / 2, peak / 2, kDayMs)
                                         : Bursts(peak / 10, peak, kHourMs, 10 * kMinuteMs);
     topic.Run(kDayMs / 2, shape, noise);
-    topic.state_ = PartitionState();  // an operator that starts again
+    topic.state_ = PartitionState();  // The operator restarts.
     topic.Run(2 * kDayMs, shape, noise);
     const double most_decisions = 2 + std::log(std::max(peak, 2.0)) / std::log(1.5);
     EXPECT_LE(static_cast<double>(topic.growths_.size()), most_decisions);
     EXPECT_GE(topic.partitions_, 0.85 * peak) << "too few for the peak";
-    // Growth is by half at least, from fewer than the load asked for.
+    // The last step starts below the required size and may overshoot it by half.
     EXPECT_LE(topic.partitions_, 1.5 * topic.sustained_ + 1) << "more than any load asked for";
   }
 }
 
-// What real clients brought a broker, again and again: what it takes is found soon, and nothing is added
-// later.
-TEST(PartitionDecider, ARecordedLoadGrowsNothingOnceItIsKnown) {
+// Repeats a recording of real clients. The topic must reach its size early and must not grow afterwards.
+TEST(PartitionDecider, StopsGrowingUnderRepeatedRecordedLoad) {
   for (const double mean : Scaled<std::vector<double>>({1.0, 20.0}, {0.5, 1.0, 3.0, 8.0, 20.0, 60.0})) {
     SCOPED_TRACE(mean);
     TopicRun topic(1, 1000);
@@ -239,7 +238,7 @@ TEST(PartitionDecider, ARecordedLoadGrowsNothingOnceItIsKnown) {
   }
 }
 
-// --- lag
+// Tests of growth that is caused by consumer lag.
 
 class LagTest : public testing::Test {
  protected:
@@ -248,7 +247,8 @@ class LagTest : public testing::Test {
     limits_.lag_seconds = 30;
     limits_.key_order = api::KeyOrder::kRelaxed;
   }
-  // A group that takes `taken` of `coming` records a second from each partition, for two minutes.
+  // Simulates two minutes in which each partition receives `coming` records per second, of which the group
+  // consumes `taken`.
   PartitionDecision Run(int32_t partitions, std::optional<int> members, int64_t coming, int64_t taken) {
     PartitionDecision last;
     for (int look = 0; look <= 24; ++look) {
@@ -286,7 +286,7 @@ class LagTest : public testing::Test {
   int stuck_ = -1, only_ = -1;
 };
 
-TEST_F(LagTest, AGroupWithAConsumerForEachPartitionThatFallsBehindGetsMore) {
+TEST_F(LagTest, GrowsWhenFullyAssignedGroupFallsBehind) {
   const PartitionDecision decision = Run(4, 4, 1000, 600);
   EXPECT_TRUE(decision.grow) << decision.reason;
   EXPECT_EQ(decision.wanted, 7);  // 4 x 1000 / 600
@@ -334,7 +334,7 @@ TEST_F(LagTest, AGroupThatCatchesUpNeedsNothing) {
   EXPECT_EQ(decision.reason, partition_reason::kWithin);
 }
 
-TEST_F(LagTest, AGroupThatIsNearEnoughNeedsNothing) {
+TEST_F(LagTest, DoesNotGrowWhenLagIsWithinTarget) {
   behind_ = 20'000;
   const PartitionDecision decision = Run(4, 4, 1000, 1000);
   EXPECT_FALSE(decision.grow);

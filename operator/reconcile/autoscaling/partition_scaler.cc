@@ -12,7 +12,7 @@ namespace {
 constexpr absl::Duration kPageTimeout = absl::Seconds(2);
 constexpr size_t kMostBytesOfPage = size_t{32} << 20;
 constexpr int64_t kCountBrokersMs = 30'000;
-// What was asked for and isn't there by then is decided anew.
+// A request for more partitions expires if it has not been applied within this time.
 constexpr int64_t kAskedForMs = 60'000;
 
 // Returns the groups whose lag in `topic` is known. The number of their members is not filled in.
@@ -51,8 +51,8 @@ int32_t RoomFor(const kafka::client::TopicDescription& topic, int64_t brokers, i
 
 }  // namespace
 
-// Looked for only when some Topic has changed, or the first one of a Cluster is looked after: there may be
-// thousands.
+// There may be thousands of Topics, so the list is rebuilt only when a Topic or the number of Kafka clusters
+// has changed.
 void PartitionScaler::FindScaled(const TopicController& topics) {
   const std::pair now(topics.topics().changes(), topics.groups().size());
   if (std::exchange(seen_, now) == now) return;
@@ -80,7 +80,7 @@ env::Task<void> PartitionScaler::Run(TopicController* topics, env::StopSignal* s
       Sight sight{scaled->second, group->reconciler->admin(), ReplicasOf(group->reconciler->topics())};
       if (sight.admin == nullptr) continue;
       clusters_[key].busy = true;
-      // One that doesn't answer holds up no other.
+      // Each cluster has its own task, so that an unresponsive one does not delay the others.
       env::Spawn(parts_.executor, LookAndTell(key, std::move(sight), topics, stop));
     }
     const bool stopped = co_await stop->SleepFor(kPartitionLookInterval);
@@ -133,7 +133,7 @@ env::Task<bool> PartitionScaler::Look(std::string key, Sight sight) {
   co_return news;
 }
 
-// True: every broker has told.
+// Scrapes the brokers' metrics. Returns true if every broker responded.
 env::Task<bool> PartitionScaler::ReadPages(std::string key, const Names* names) {
   const std::vector<env::Endpoint> pages = parts_.metrics_pages(key);
   std::vector<std::string> brokers;
@@ -161,7 +161,7 @@ env::Task<bool> PartitionScaler::ReadPages(std::string key, const Names* names) 
     StringMap<TopicBytes> kept;
     for (const auto& [name, autoscaling] : *names) {
       const auto found = totals.find(name);
-      // Counters of topics that were never written to aren't on the page: they begin at nothing.
+      // A topic that was never written to has no counters on the page, so they count as zero.
       kept.emplace(name, found == totals.end() ? TopicBytes() : found->second);
     }
     cluster.rates.Add(brokers.back(), NowMs(), std::move(kept));
@@ -178,7 +178,7 @@ env::Task<void> PartitionScaler::CountBrokers(Cluster* cluster, kafka::client::A
   cluster->brokers_ms = NowMs();
 }
 
-// Of topics that mustn't grow once they have had any.
+// Finds out which topics with keyOrder Strict have had records, because those must not grow.
 env::Task<void> PartitionScaler::FindRecords(Cluster* cluster, kafka::client::Admin* admin,
                                              const Topics* topics, const Names* names) {
   std::vector<kafka::client::LeaderOfPartition> partitions;
@@ -200,7 +200,7 @@ env::Task<void> PartitionScaler::FindRecords(Cluster* cluster, kafka::client::Ad
   }
 }
 
-// Empty if lag was looked at no more since.
+// Returns the lag of each topic, or an empty map if it has not been measured since the previous call.
 PartitionScaler::GroupsOfTopics PartitionScaler::NewLag(const std::string& key, Cluster& cluster,
                                                         const Topics& topics, const Names& names) const {
   GroupsOfTopics groups;
@@ -213,7 +213,7 @@ PartitionScaler::GroupsOfTopics PartitionScaler::NewLag(const std::string& key, 
   return groups;
 }
 
-// Of the groups that are behind.
+// Sets the number of members of the lagging groups.
 env::Task<void> PartitionScaler::CountConsumers(kafka::client::Admin* admin, GroupsOfTopics* topics,
                                                 const Names* names) {
   std::vector<GroupLag*> behind;
@@ -247,7 +247,7 @@ bool PartitionScaler::Decide(Topic& topic, const api::TopicAutoscaling& autoscal
     log::Info("operator", "autoscaling asks for {} partitions in place of {}: {}", now.wanted,
               seen.partitions, now.note);
   } else if (topic.scaling.partitions > seen.partitions && seen.time_ms - topic.asked_ms < kAskedForMs) {
-    // It isn't done yet: what asked for it still holds.
+    // The partitions have not been added yet, so keep the decision that requested them.
     topic.scaling.decision = before;
     return false;
   } else {

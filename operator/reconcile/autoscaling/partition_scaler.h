@@ -1,8 +1,11 @@
-// Looks at the load of the topics that may grow by themselves, every second, and keeps what is decided of
-// each. Growing them is the TopicReconciler's: it is told that there is news. One executor.
+// The autoscaler for Topics that have spec.autoscaling. It measures their load every second and stores the
+// latest decision for each topic. It notifies the TopicController of new decisions, and the TopicReconciler
+// then adds the partitions.
 //
-// Nothing here survives a restart of the operator, and nothing has to: some seconds later as much is known
-// again, and partitions that were added are there.
+// The state is only in memory. That is sufficient, because it is rebuilt soon after a restart of the
+// operator, and added partitions persist in Kafka.
+//
+// PartitionScaler is not thread-safe. It must be used on one executor.
 #pragma once
 
 #include <cstdint>
@@ -22,34 +25,36 @@
 
 namespace dohle::reconcile::autoscaling {
 
-// How often; less often where brokers' pages are so long that reading them would take more than this.
+// The interval between measurements. It is longer for a cluster whose metrics pages are so large that
+// scraping them would exceed kPageBytesPerSecond.
 inline constexpr absl::Duration kPartitionLookInterval = absl::Seconds(1);
 inline constexpr double kPageBytesPerSecond = 2 << 20;
 
 class PartitionScaler {
  public:
+  // The dependencies of the autoscaler, which must outlive it. `key` is the KafkaKey() of a Kafka cluster.
   struct Parts {
     env::Env& env;
     env::Executor& executor;
-    // Where the brokers of the Kafka cluster under a key show their metrics; empty for clusters that aren't
-    // ours: of them lag is known, bytes aren't.
+    // Returns the metrics endpoints of the brokers. The result is empty for an external cluster, whose topics
+    // can therefore only scale on lag.
     std::function<std::vector<env::Endpoint>(const std::string& key)> metrics_pages;
-    // What was last seen of lag; null before.
+    // Returns the latest consumer lag, or null if it has not been measured yet.
     std::function<std::shared_ptr<const kafka::lag::LagSnapshot>(const std::string& key)> lag;
   };
   explicit PartitionScaler(Parts parts) : parts_(std::move(parts)) {}
 
-  // Until `stop`. `topics` outlives it.
+  // Runs the autoscaler until `stop` is signalled. `topics` must outlive the returned task.
   env::Task<void> Run(TopicController* topics, env::StopSignal* stop);
 
-  // Nothing: it has no autoscaling, or nothing is known yet.
+  // Returns the latest decision for a topic, or nullopt if it has no autoscaling or was not evaluated yet.
   std::optional<TopicScaling> Of(const std::string& key, const std::string& topic) const;
 
  private:
   struct Topic {
     PartitionState state;
     TopicScaling scaling;
-    int64_t asked_ms = 0;  // when scaling.partitions was last set
+    int64_t asked_ms = 0;  // The time when scaling.partitions was last set.
     // Whether the topic has ever had a record. It is unset while a leader does not answer, and stays true
     // once set.
     std::optional<bool> has_records;
@@ -57,26 +62,26 @@ class PartitionScaler {
   struct Cluster {
     TopicByteRates rates;
     std::map<std::string, Topic, std::less<>> topics;
-    std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // that was looked at last
-    std::optional<int64_t> brokers_ms;                   // when they were last counted
+    std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // The snapshot that was last evaluated.
+    std::optional<int64_t> brokers_ms;                   // The time when the brokers were last counted.
     int64_t brokers = 0;
-    double page_bytes = 0;  // that the last look read
+    double page_bytes = 0;  // The size of the metrics pages in the last measurement.
     int64_t next_ms = 0;
-    bool busy = false;  // it is being looked at
+    bool busy = false;  // True while this cluster is being evaluated.
   };
   using Topics = std::vector<kafka::client::TopicDescription>;
   using GroupsOfTopics = std::map<std::string, std::vector<GroupLag>, std::less<>>;
   using Names = std::map<std::string, const api::TopicAutoscaling*, std::less<>>;
 
-  // What one look begins with.
+  // The input of one evaluation of a Kafka cluster.
   struct Sight {
-    std::vector<TopicRef> resources;  // that have autoscaling
+    std::vector<TopicRef> resources;  // The Topics that have autoscaling.
     std::shared_ptr<kafka::client::Admin> admin;
-    int64_t replicas = 0;  // of all topics
+    int64_t replicas = 0;  // The number of replicas of all topics.
   };
   void FindScaled(const TopicController& topics);
   env::Task<void> LookAndTell(std::string key, Sight sight, TopicController* topics, env::StopSignal* stop);
-  // True: the reconciler has something to do.
+  // Evaluates the topics of one cluster. Returns true if the reconciler must be notified.
   env::Task<bool> Look(std::string key, Sight sight);
   env::Task<bool> ReadPages(std::string key, const Names* names);
   env::Task<void> CountBrokers(Cluster* cluster, kafka::client::Admin* admin);
@@ -90,8 +95,8 @@ class PartitionScaler {
 
   const Parts parts_;
   std::map<std::string, Cluster> clusters_;
-  std::map<std::string, std::vector<TopicRef>> scaled_;  // that have autoscaling
-  // Changes of Topics and number of Clusters when `scaled_` was made.
+  std::map<std::string, std::vector<TopicRef>> scaled_;  // The Topics that have autoscaling, by key.
+  // The informer's change count and the number of Kafka clusters when `scaled_` was built.
   std::optional<std::pair<uint64_t, size_t>> seen_;
 };
 

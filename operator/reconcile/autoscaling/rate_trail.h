@@ -1,5 +1,5 @@
-// How fast something flowed lately: a bounded number of stretches of time, each with its mean rate. Pure
-// data; time is any clock that doesn't go back.
+// The recent history of a rate, stored as a bounded number of intervals with their mean rates. Times may come
+// from any monotonic clock. This class is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -11,27 +11,30 @@ namespace dohle::reconcile::autoscaling {
 
 class RateTrail {
  public:
-  // Stretches that ended more than `keep_ms` before the last one are forgotten.
+  // Keeps at most `most_stretches` intervals, and drops those that ended more than `keep_ms` before the end
+  // of the newest one.
   explicit RateTrail(int64_t keep_ms, size_t most_stretches = 256)
       : keep_ms_(keep_ms), most_stretches_(most_stretches) {}
 
-  // In the order of time. What lies between two stretches is unknown. One that is empty, lies before the last
-  // one's end, or isn't a rate (negative, infinite) is left out.
+  // Adds an interval. Intervals must be added in chronological order, and the gaps between them count as
+  // unknown. An overlap with the previous interval is cut off. Empty intervals and negative or non-finite
+  // rates are ignored.
   void Add(int64_t from_ms, int64_t to_ms, double per_second);
 
-  // The mean from `from_ms` to `to_ms`; nothing if a tenth or more of that time is unknown.
+  // Returns the mean rate from `from_ms` to `to_ms`, or nullopt if 10% or more of that time is unknown.
   std::optional<double> Mean(int64_t from_ms, int64_t to_ms) const;
 
-  // The least and the median of the means of the last `window_ms`' three thirds: one of them may be odd
-  // without the median being so.
+  // The minimum and the median of the mean rates in the three thirds of a window. The median is robust
+  // against an outlier in one third.
   struct Thirds {
     double least = 0, median = 0;
   };
+  // Returns the statistics of the last `window_ms`, or nullopt if the mean of any third is unknown.
   std::optional<Thirds> LastThirds(int64_t window_ms) const;
 
   bool empty() const { return stretches_.empty(); }
   int64_t end_ms() const { return stretches_.empty() ? 0 : stretches_.back().to_ms; }
-  // Of the last stretch.
+  // Returns the length of the newest interval, or 0 if there is none.
   int64_t last_length_ms() const {
     return stretches_.empty() ? 0 : stretches_.back().to_ms - stretches_.back().from_ms;
   }

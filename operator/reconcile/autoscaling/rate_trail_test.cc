@@ -7,7 +7,7 @@
 namespace dohle::reconcile::autoscaling {
 namespace {
 
-TEST(RateTrail, MeansWeighTime) {
+TEST(RateTrail, WeightsMeanByDuration) {
   RateTrail trail(60'000);
   trail.Add(0, 1000, 10);
   trail.Add(1000, 4000, 30);
@@ -15,7 +15,7 @@ TEST(RateTrail, MeansWeighTime) {
   EXPECT_DOUBLE_EQ(trail.Mean(500, 1500).value(), 20);
 }
 
-TEST(RateTrail, WhatIsUnknownMakesNoMean) {
+TEST(RateTrail, HasNoMeanOverGaps) {
   RateTrail trail(60'000);
   trail.Add(0, 1000, 10);
   trail.Add(2000, 3000, 10);
@@ -25,18 +25,18 @@ TEST(RateTrail, WhatIsUnknownMakesNoMean) {
   EXPECT_FALSE(trail.LastThirds(3000).has_value());
 }
 
-TEST(RateTrail, TakesNoNonsense) {
+TEST(RateTrail, IgnoresInvalidIntervals) {
   RateTrail trail(60'000);
   trail.Add(0, 1000, -1);
   trail.Add(0, 1000, std::nan(""));
   trail.Add(1000, 1000, 5);
   EXPECT_TRUE(trail.empty());
   trail.Add(0, 1000, 5);
-  trail.Add(500, 2000, 7);  // the first half is known already
+  trail.Add(500, 2000, 7);  // The overlap with the previous interval is cut off.
   EXPECT_DOUBLE_EQ(trail.Mean(0, 2000).value(), 6);
 }
 
-TEST(RateTrail, OneOddThirdDoesntMoveTheMedian) {
+TEST(RateTrail, OutlierDoesNotChangeMedian) {
   RateTrail trail(60'000);
   for (int i = 0; i < 3; ++i) trail.Add(1000 * i, 1000 * (i + 1), i == 1 ? 1000 : 10);
   const auto thirds = trail.LastThirds(3000);

@@ -1,5 +1,6 @@
-// The greatest and the least of a whole number over the last while, in little memory: at most as many entries
-// as the number has values. Pure data; time is any clock that doesn't go back.
+// The maximum and the minimum of an integer over a sliding time window. Each of its two monotonic queues has
+// at most one entry for each distinct value. Times may come from any monotonic clock. This class is not
+// thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -10,23 +11,24 @@ namespace dohle::reconcile::autoscaling {
 
 class SlidingExtremes {
  public:
-  // Values older than `keep_ms` are forgotten; after a pause of `most_gap_ms` or more all are.
+  // Adds a value and drops those older than `keep_ms`. After a gap of `most_gap_ms` or more, it drops all
+  // earlier values.
   void Add(int64_t time_ms, int32_t value, int64_t keep_ms, int64_t most_gap_ms);
 
-  // Over the last `window_ms` up to the last value; nothing if values haven't come for so long. `window_ms`
-  // is at most what was kept.
+  // These return the extreme of the `window_ms` that end at the newest value, or nullopt if the history does
+  // not cover the whole window. `window_ms` must not exceed the `keep_ms` that was passed to Add().
   std::optional<int32_t> Greatest(int64_t window_ms) const;
   std::optional<int32_t> Least(int64_t window_ms) const;
 
  private:
   struct Entry {
     int64_t time_ms;
-    int32_t value;  // the extreme of all since the entry before
+    int32_t value;  // The extreme of all values after the preceding entry.
   };
   std::optional<int32_t> Of(const std::deque<Entry>& entries, int64_t window_ms) const;
 
-  std::deque<Entry> falling_, rising_;  // from the front
-  int64_t since_ms_ = 0;                // without a gap
+  std::deque<Entry> falling_, rising_;  // The values decrease or increase from front to back.
+  int64_t since_ms_ = 0;                // The start of the history without gaps.
   std::optional<int64_t> last_ms_;
 };
 

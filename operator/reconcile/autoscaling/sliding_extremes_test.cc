@@ -14,7 +14,7 @@ namespace {
 constexpr int64_t kKeepMs = 100'000;
 constexpr int64_t kGapMs = 20'000;
 
-TEST(SlidingExtremes, SayNothingBeforeTheWindowIsFull) {
+TEST(SlidingExtremes, ReturnsNothingBeforeWindowIsFull) {
   SlidingExtremes extremes;
   EXPECT_FALSE(extremes.Greatest(0).has_value());
   extremes.Add(0, 3, kKeepMs, kGapMs);
@@ -25,7 +25,7 @@ TEST(SlidingExtremes, SayNothingBeforeTheWindowIsFull) {
   EXPECT_EQ(extremes.Least(10'000), 2);
 }
 
-TEST(SlidingExtremes, AGapBeginsAnew) {
+TEST(SlidingExtremes, GapClearsHistory) {
   SlidingExtremes extremes;
   extremes.Add(0, 3, kKeepMs, kGapMs);
   extremes.Add(kGapMs, 2, kKeepMs, kGapMs);
@@ -33,7 +33,7 @@ TEST(SlidingExtremes, AGapBeginsAnew) {
   EXPECT_EQ(extremes.Greatest(0), 2);
 }
 
-TEST(SlidingExtremes, AreThoseOfAllValues) {
+TEST(SlidingExtremes, MatchesBruteForce) {
   const uint64_t seed = env::TestSeed();
   SCOPED_TRACE(testing::Message() << "DOHLE_SEED=" << seed);
   std::mt19937_64 random(seed);

@@ -15,13 +15,13 @@
 namespace dohle::reconcile::autoscaling {
 namespace {
 
-// One figure for each second.
+// Returns one value for each second of the recording.
 std::vector<double> Read(Recorded figure) {
   std::ifstream file(DOHLE_TESTDATA "/recorded_load.csv");
   std::vector<double> values;
   std::string line;
   while (std::getline(file, line)) {
-    if (line.empty() || line[0] < '0' || line[0] > '9') continue;  // how it was made; names of columns
+    if (line.empty() || line[0] < '0' || line[0] > '9') continue;  // Skip the comments and the header.
     std::istringstream fields(line);
     std::string field;
     for (int column = 0; column <= static_cast<int>(figure); ++column) std::getline(fields, field, ',');

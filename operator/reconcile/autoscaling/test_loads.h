@@ -1,5 +1,4 @@
-// Loads over time, for simulations of the deciders: what a day, a burst, a ramp look like, with noise. Tests
-// only.
+// Load curves and noise for tests that simulate the autoscalers.
 #pragma once
 
 #include <cmath>
@@ -11,24 +10,25 @@ namespace dohle::reconcile::autoscaling {
 
 inline constexpr int64_t kSecondMs = 1000, kMinuteMs = 60'000, kHourMs = 3'600'000, kDayMs = 24 * kHourMs;
 
-// A load at a time.
+// Returns the load at a given time.
 using LoadShape = std::function<double(int64_t time_ms)>;
 
 LoadShape Steady(double load);
 LoadShape Step(double before, double after, int64_t at_ms);
 LoadShape Ramp(double before, double after, int64_t from_ms, int64_t to_ms);
 LoadShape Sine(double mean, double amplitude, int64_t period_ms);
-// `high` for `length_ms` at the beginning of every `period_ms`.
+// Returns `high` for the first `length_ms` of every `period_ms`, and `low` otherwise.
 LoadShape Bursts(double low, double high, int64_t period_ms, int64_t length_ms);
-// Shaped as the hours of a working day of a web shop: 0.2 at night, two peaks of about 1, times `peak`.
+// Follows the daily traffic of a web shop, with 0.2 times `peak` at night and two peaks during the day.
 LoadShape WorkingDay(double peak);
 
-// What real clients did to a broker for some minutes, over and over: testdata/recorded_load.csv.
-enum class Recorded { kBytesIn = 1, kBytesInAndOut, kCpu, kDisk };  // its columns
-// As who looks every `period_ms` sees it: the mean of so long. `mean` is that of the whole recording.
+// The columns of testdata/recorded_load.csv, which holds a few minutes of the load of real clients.
+enum class Recorded { kBytesIn = 1, kBytesInAndOut, kCpu, kDisk };
+// Repeats the recording, averaged over `period_ms` and scaled so that its overall mean is `mean`.
 LoadShape Replay(Recorded figure, double mean, int64_t period_ms);
 
-// Independent factors around 1: lognormal with this deviation of the logarithm.
+// Generates independent, lognormally distributed factors with a mean of 1. `deviation` is the standard
+// deviation of their logarithm.
 class Noise {
  public:
   Noise(uint64_t seed, double deviation) : random_(seed), deviation_(deviation) {}
