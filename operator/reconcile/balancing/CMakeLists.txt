@@ -1,7 +1,7 @@
 # The planner searches large clusters, so it is optimised for speed, unlike the rest of the operator.
 set(DOHLE_PROFILE common)
 
-# Where replicas shall be: pure, over reconcile/kafka/topology.h.
+# Pure logic that plans the placement of replicas from a Topology (reconcile/kafka/topology.h).
 dohle_library(reconcile_balancing
   SRCS balance_plan.cc balance_summary.cc balance_trail.cc balance_wave.cc copy_permits.cc destination.cc disks.cc fair_shares.cc hard_goals.cc leader_search.cc
        leader_spread.cc leadership.cc load_bands.cc load_goals.cc placement.cc replication_throttle.cc traffic_goal.cc traffic_history.cc traffic_page.cc

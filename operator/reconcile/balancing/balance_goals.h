@@ -1,4 +1,4 @@
-// What a planner of replica movements shall bring about. Plain data.
+// The goals and limits of the balance planner.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@
 
 namespace dohle::reconcile {
 
-// Brokers that partitions were copied to, by topic and index.
+// The brokers to which a partition has been copied, keyed by topic name and partition index.
 using MovedReplicas = absl::flat_hash_map<std::pair<std::string, int32_t>, Replicas>;
 
 enum class MoveReason : uint8_t;
@@ -26,20 +26,22 @@ struct PendingMove {
 using PendingMoves = absl::flat_hash_map<std::pair<std::string, int32_t>, PendingMove>;
 
 struct BalanceGoals {
-  std::vector<NodeId>
-      brokers;  // that shall hold replicas, registered or not yet; empty: all that are registered
-  std::vector<NodeId> drained;  // that shall hold none, registered or not
-  // Wanted replicas of each partition, of the topics where it may differ from what there is.
+  // The brokers that should hold replicas, including ones that have not registered yet. An empty list means
+  // all registered brokers.
+  std::vector<NodeId> brokers;
+  std::vector<NodeId> drained;  // The brokers that must hold no replicas, whether registered or not.
+  // The desired replication factors, by topic name. Other topics keep their current one.
   absl::flat_hash_map<std::string, int32_t> replication_factors;
-  MovedReplicas moved;  // these stay for the load's sake (balance_trail.h)
+  MovedReplicas moved;  // The replicas that must not move again just to even out load (see balance_trail.h).
   // True if the replicas in `moved` may move again for client traffic or to spread leaders.
   bool moves_settled = false;
   // The planner starts from these moves where they are still possible. A half-finished balance looks uneven
   // in new ways, and planning it from scratch would copy more data than finishing it.
   PendingMoves pending;
-  bool only_factors = false;  // nothing but replication factors; loads neither
-  bool load = true;           // false: hard goals only: replication factors, racks, emptied brokers, disks
-  double tolerance = 0.1;     // how far a broker's load may be from the mean, as a share of it
+  // If true, only replication factors are changed, and all other goals are ignored.
+  bool only_factors = false;
+  bool load = true;  // If false, only the hard goals apply: replication factors, drains, racks and disks.
+  double tolerance = 0.1;  // The allowed deviation of a broker's load, as a fraction of the mean.
   // A broker that is this close to the mean is balanced, even if that is more than the tolerance. On a small
   // disk, `negligible_bytes` is limited to the tolerance times the size of the disk.
   double negligible_bytes = 1 << 30;
@@ -50,11 +52,12 @@ struct BalanceGoals {
 // change of the load does not cause further moves.
 inline constexpr double kBalanceAim = 0.7;
 
-inline constexpr double kDiskLimit = 0.85;        // of a disk, when all has moved
-inline constexpr double kDiskLimitMoving = 0.95;  // while what moves away is still there, too
+inline constexpr double kDiskLimit = 0.85;  // The highest disk usage after all moves have completed.
+// The highest disk usage during the moves, while outgoing replicas still occupy space.
+inline constexpr double kDiskLimitMoving = 0.95;
 
-// What stays free of a disk even for the sake of what is asked for (emptied brokers, replication factors):
-// for that, other limits don't count.
+// Returns the number of bytes that must always stay free on a disk of `disk_bytes`. This is the only disk
+// limit for moves that the user requested, which are drains and changes of the replication factor.
 inline double LeastFree(double disk_bytes) { return std::min(0.01 * disk_bytes, 1024.0 * 1024 * 1024); }
 
 }  // namespace dohle::reconcile

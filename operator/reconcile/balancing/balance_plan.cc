@@ -69,16 +69,16 @@ std::string BalanceLoadOrWait(const Topology& topology, const BalanceGoals& goal
     BalanceLoad(goals, placement);
     return "";
   }
-  // What looks uneven without the traffic may be the result of an earlier balance. The trial only finds out
-  // whether the wait is worth reporting.
+  // An imbalance that is seen without the traffic may be the result of an earlier balance. The trial only
+  // finds out whether the wait is worth reporting.
   Placement trial = placement;
   BalanceLoad(goals, trial);
   if (trial.changes() == placement.changes()) return "";
   return "balancing waits until the traffic of all partitions has been measured";
 }
 
-// Returns the seats for `move` of partition `p`. They are empty if the partition has changed since the move
-// was planned, or if one of its brokers can no longer take the replica.
+// Returns the target replicas for `move` of partition `p`. They are empty if the partition has changed since
+// the move was planned, or if one of its brokers can no longer take the replica.
 Seats SeatsOfPendingMove(const PendingMove& move, uint32_t p, const Placement& placement) {
   const PlacedPartition& partition = placement.partition(p);
   const auto id_of = [&](BrokerIndex b) { return placement.brokers()[b].id; };
@@ -106,7 +106,7 @@ void ResumePendingMoves(const Topology& topology, const BalanceGoals& goals, Pla
   placement.Settle();
 }
 
-// What has changed, as moves.
+// Converts the differences between a placement and the topology into moves.
 class Differences {
  public:
   Differences(const Topology& topology, const Placement& placement)
@@ -179,7 +179,7 @@ BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals)
   BalancePlan plan;
   plan.before = placement.Spreads();
   ResumePendingMoves(topology, goals, placement);
-  // As often as planning over what was planned finds something: so that it won't when that is reached.
+  // Plan again on top of the result until nothing changes, so that executing the plan leaves nothing to do.
   for (int round = 0; round < kMaxPlanningRounds; ++round) {
     const int64_t before = placement.changes();
     plan.blocks.clear();

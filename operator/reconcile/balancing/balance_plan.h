@@ -1,21 +1,28 @@
-// Where replicas shall be and who shall lead: a plan of movements over a Kafka cluster, by goals. Pure and
-// deterministic: the same topology gives the same plan; the topology that a plan leads to gives an empty one.
+// Plans the replica moves and leader changes that balance a Kafka cluster. The planner is pure and
+// deterministic. The same topology always gives the same plan, and once a plan is executed, the next one is
+// empty.
 //
-// Hard goals come first, in this order: as many replicas as wanted, each on another broker; as many racks as
-// that allows; emptied brokers hold nothing; no disk above kDiskLimit, or fuller than the one that is
-// relieved was; what emptied brokers and replication factors need may fill disks (LeastFree). Disks aren't
-// judged where all brokers share one (disks.h).
+// The hard goals come first, in this order:
+// 1. Each partition has the desired number of replicas, each on a different broker.
+// 2. Drained brokers hold no replicas.
+// 3. The replicas of each partition are in as many racks as possible.
+// 4. No disk is fuller than kDiskLimit.
+//
+// The first two goals may fill a disk beyond kDiskLimit, until only LeastFree() bytes remain. A move for a
+// load goal may exceed that limit only if the target disk ends up no fuller than the source was. Disk limits
+// are ignored if all brokers share one disk (disks.h).
 //
 // The load goals follow. No load goal makes an earlier one worse:
-//   1. The client traffic of each broker, in and out, is within the tolerance of the mean (traffic_goal.h).
-//   2. The leaders of each topic are spread over the brokers (leader_spread.h).
-//   3. The replicas, their bytes, the writes to them, and the number of leaders are even (load_goals.h).
-// Racks and loads wait until all wanted brokers are registered, and loads also wait until traffic has been
-// measured. A replica moves at most once in a plan. Goals that cannot be met are reported in `blocks`, and
-// moves that depend on them are not started: a broker is drained completely or not at all.
+// 1. The client traffic of each broker, in and out, is within the tolerance of the mean (traffic_goal.h).
+// 2. The leaders of each topic are spread over the brokers (leader_spread.h).
+// 3. The replicas, their bytes, the writes to them, and the number of leaders are even (load_goals.h).
 //
-// What is being moved already counts as there: a plan says only what differs from that, and goes back to a
-// broker that still holds the replica for nothing.
+// Racks and loads wait until all desired brokers are registered, and loads also wait until traffic has been
+// measured. A replica moves at most once in a plan. Goals that cannot be met are reported in `blocks`, and
+// moves that depend on them are not started: a running broker is drained completely or not at all.
+//
+// The planner treats reassignments in progress as complete, and a plan contains only the differences from
+// that state. Moving a replica back to a broker that still holds it costs nothing.
 #pragma once
 
 #include <array>
@@ -29,7 +36,7 @@
 
 namespace dohle::reconcile {
 
-// Why a partition is moved: the first goal that asked it.
+// The first goal that required a partition to move.
 enum class MoveReason : uint8_t {
   kNone,
   kReplicationFactor,
@@ -40,14 +47,16 @@ enum class MoveReason : uint8_t {
   kLoad,
   kLeaders
 };
-std::string_view Name(MoveReason reason);  // "replication factor"
+std::string_view Name(MoveReason reason);  // Returns a name such as "replication factor".
 
+// A change to the replicas of one partition.
 struct BalanceMove {
-  uint32_t partition = 0;  // its place in Topology::partitions
-  Replicas from;           // what it has, or is getting
-  Replicas to;             // what it shall have, the preferred leader first
-  int64_t bytes = 0;     // to be copied; 0: another order, fewer replicas, or what is under way is taken back
-  bool cancels = false;  // `to` is what it had before what is under way
+  uint32_t partition = 0;  // An index into Topology::partitions.
+  Replicas from;           // The current replicas, or the target of the reassignment in progress.
+  Replicas to;             // The desired replicas, with the preferred leader first.
+  // The number of bytes to copy. It is 0 for a move that only reorders, removes or restores replicas.
+  int64_t bytes = 0;
+  bool cancels = false;  // True if `to` is the replica set from before the reassignment in progress.
   MoveReason reason = MoveReason::kNone;
 
   bool operator==(const BalanceMove&) const = default;
@@ -62,15 +71,15 @@ enum class Load : uint8_t {
   kLeaders,
 };
 inline constexpr size_t kLoadKinds = 6;
-std::string_view Name(Load load);  // "bytes in/s"
+std::string_view Name(Load load);  // Returns a name such as "bytes in/s".
 
-// Of the brokers that may hold replicas.
+// The minimum, mean and maximum of one load over the brokers that may hold replicas.
 struct LoadSpread {
   double least = 0, mean = 0, most = 0;
 };
-using LoadSpreads = std::array<LoadSpread, kLoadKinds>;  // by Load
+using LoadSpreads = std::array<LoadSpread, kLoadKinds>;  // Indexed by Load.
 
-// What is asked for and can't be had, a sentence, and the goal that asks it.
+// A goal that cannot be met, with a sentence that explains why.
 struct BalanceBlock {
   MoveReason reason = MoveReason::kNone;
   std::string why;
@@ -79,18 +88,22 @@ struct BalanceBlock {
 };
 
 struct BalancePlan {
-  // Data first, in order of reason and then of bytes; then what only changes its order.
+  // Cancellations come first, then moves that change the replica set, and then moves that only reorder it.
+  // Each group is sorted by reason and then by bytes.
   std::vector<BalanceMove> moves;
-  std::vector<uint32_t> elect;  // partitions that another than their preferred leader leads, which could
-  int64_t bytes = 0;            // that the moves copy
+  // The partitions that need a preferred leader election, as indexes into Topology::partitions.
+  std::vector<uint32_t> elect;
+  int64_t bytes = 0;  // The total number of bytes that the moves copy.
   LoadSpreads before, after;
   std::vector<BalanceBlock> blocks;
 
-  std::string load_waits;  // why loads aren't looked at for now, a sentence; or ""
+  std::string load_waits;  // The reason why the load goals are postponed, or "" if they are not.
 
   bool empty() const { return moves.empty() && elect.empty() && blocks.empty(); }
 };
 
+// Returns the plan that takes `topology` to `goals`. The plan refers to partitions by their position in
+// `topology`.
 BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals);
 
 // Returns the moves of `plan`, which was made for `topology`, for BalanceGoals::pending of the next plan.

@@ -1,5 +1,5 @@
-// The cases in testdata/balance_plan.txt (test_plan_cases.h); a scene is a topology with goals
-// (test_topology.h).
+// Runs the golden cases in testdata/balance_plan.txt. See test_plan_cases.h for the file format and
+// test_topology.h for the syntax of the input.
 #include "operator/reconcile/balancing/balance_plan.h"
 
 #include <gtest/gtest.h>
@@ -10,11 +10,11 @@
 namespace dohle::reconcile {
 namespace {
 
-TEST(BalancePlanTest, AsInTheFile) {
+TEST(BalancePlanTest, MatchesGoldenFile) {
   CheckPlanCases(DOHLE_TESTDATA "/balance_plan.txt", [](const PlanCase& one) {
     const TopologyText text(one.scene);
     const BalancePlan plan = MakeBalancePlan(text.topology, text.goals);
-    // What was planned leaves nothing to plan.
+    // After the plan has been executed, the next plan must be empty.
     const Topology reached = Reached(text.topology, plan);
     const BalancePlan again = MakeBalancePlan(reached, text.goals);
     EXPECT_TRUE(again.moves.empty() && again.elect.empty()) << one.name << "\n" << ToText(reached, again);

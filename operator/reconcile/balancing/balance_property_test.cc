@@ -1,4 +1,5 @@
-// What holds of every plan, over random clusters. A failure prints the seed: DOHLE_SEED=N runs that one only.
+// Checks the invariants of balance plans on random clusters. A failure prints its seed, and DOHLE_SEED=N runs
+// only that seed.
 #include <gtest/gtest.h>
 
 #include <random>
@@ -16,7 +17,7 @@ using Random = std::mt19937_64;
 
 struct Shape {
   int brokers = 6, racks = 0, topics = 10, most_partitions = 30;
-  double skew = 1.0;  // sigma of sizes and rates
+  double skew = 1.0;  // The sigma of the lognormal distribution of sizes and rates.
 };
 
 Topology Make(Random& random, const Shape& shape) {
@@ -163,13 +164,13 @@ TEST(BalancePropertyTest, DisksStayBelowTheirLimit) {
   });
 }
 
-// Many partitions of about one size: what is moved beyond a fair share is waste.
+// Returns a shape with many partitions of similar size, in which any move beyond a fair share is waste.
 Shape Fine(Random& random) {
   return {.brokers = 3 + Below(random, 6), .racks = 0, .topics = 20, .most_partitions = 60, .skew = 0.2};
 }
 
-// Goals of a cluster that is balanced tightly when a test begins, so that what is moved then is due to what
-// the test does.
+// Balances `topology` tightly and returns goals with the normal tolerance. Any later move is therefore caused
+// by the test.
 BalanceGoals Settle(Topology& topology) {
   BalanceGoals goals;
   goals.tolerance = 0.02;
@@ -201,7 +202,7 @@ TEST(BalancePropertyTest, NewBrokersGetTheirShareAndNothingElseMoves) {
     EXPECT_LE(static_cast<double>(between_old), total * 0.08);
     for (const Load load : {Load::kReplicas, Load::kBytes}) {
       const LoadSpread& after = plan.after[static_cast<size_t>(load)];
-      // A replica, or one of the biggest, more or less.
+      // Allow an error of one replica, or of the size of one large replica.
       const double one = load == Load::kReplicas ? 1 : 2.0 * (1 << 30);
       EXPECT_GE(after.least, after.mean * (1 - goals.tolerance) - one);
       EXPECT_LE(after.most, after.mean * (1 + goals.tolerance) + one);
@@ -209,7 +210,7 @@ TEST(BalancePropertyTest, NewBrokersGetTheirShareAndNothingElseMoves) {
   });
 }
 
-TEST(BalancePropertyTest, EmptyingMovesWhatIsThereAndNothingElse) {
+TEST(BalancePropertyTest, DrainMovesLittleBesidesDrainedReplicas) {
   RunSeeds(4, 100, [](Random& random) {
     Shape shape = Fine(random);
     shape.brokers += 2;
@@ -234,7 +235,7 @@ TEST(BalancePropertyTest, EmptyingMovesWhatIsThereAndNothingElse) {
   });
 }
 
-// A cluster that carries out waves: some copies finish, brokers go down and come back.
+// A simulated cluster that executes waves. Copies finish at random, and brokers can go down and come back.
 class Running {
  public:
   Running(Topology topology, Random& random) : topology_(std::move(topology)), random_(random) {}
@@ -272,7 +273,7 @@ class Running {
       if (broker.id == id) broker.fenced = fenced;
     }
     for (PartitionPlace& place : topology_.partitions) {
-      // Who comes back catches up at once.
+      // A returning broker catches up immediately.
       if (!fenced && Has(place.replicas, id) && !Has(place.adding, id) && !Has(place.in_sync, id)) {
         place.in_sync.push_back(id);
       }
@@ -285,7 +286,7 @@ class Running {
     return std::any_of(topology_.brokers.begin(), topology_.brokers.end(),
                        [&](const BrokerPlace& broker) { return broker.id == id && broker.fenced; });
   }
-  // Who is down leaves the replicas in sync, if it isn't the last; a replica in sync leads.
+  // Removes fenced brokers from the ISR unless it would become empty, and elects an in-sync leader.
   void See(PartitionPlace& place) {
     Replicas alive;
     for (const NodeId id : place.in_sync) {
@@ -302,7 +303,7 @@ class Running {
   int64_t copied_ = 0;
 };
 
-TEST(BalancePropertyTest, WavesConvergeWhateverGoesDownInBetween) {
+TEST(BalancePropertyTest, WavesConvergeDespiteBrokerFailures) {
   RunSeeds(3, 80, [](Random& random) {
     Shape shape = RandomShape(random);
     shape.brokers = 4 + Below(random, 6);
@@ -349,7 +350,7 @@ TEST(BalancePropertyTest, WavesConvergeWhateverGoesDownInBetween) {
   });
 }
 
-// Which replicas stand where they were copied to since the beginning.
+// Records every replica that has been copied.
 class Copied {
  public:
   void See(const Topology& topology) {
@@ -358,7 +359,7 @@ class Copied {
       for (const NodeId id : place.adding) copied_.emplace(p, id);
     }
   }
-  // Those that have been copied and have been given up again.
+  // Returns the number of replicas that were copied and later removed again.
   int Twice(const Topology& topology) const {
     int twice = 0;
     for (const auto& [p, id] : copied_) twice += Has(topology.partitions[p].replicas, id) ? 0 : 1;
@@ -369,7 +370,7 @@ class Copied {
   std::set<std::pair<size_t, NodeId>> copied_;
 };
 
-// One after the other registers, partitions grow under load, and now and then one has a replica that lags.
+// New brokers register one at a time, partitions grow under load, and replicas occasionally lag.
 TEST(BalancePropertyTest, WhileAClusterGrowsNothingIsMovedTwice) {
   RunSeeds(1, 40, [](Random& random) {
     const Shape shape = Fine(random);
@@ -406,7 +407,7 @@ TEST(BalancePropertyTest, WhileAClusterGrowsNothingIsMovedTwice) {
   });
 }
 
-TEST(BalancePropertyTest, WhatWasCopiedMayMoveAgainOnceTheBalanceIsOver) {
+TEST(BalancePropertyTest, CopiedReplicasMayMoveAgainAfterBalanceEnds) {
   const TopologyText text("broker 0\nbroker 1\ntopic t\nt-0 0,1 adding=1\nt-1 0\n");
   BalanceTrail trail;
   trail.See(text.topology, text.goals, 1);
@@ -426,7 +427,7 @@ TEST(BalancePropertyTest, WhatWasCopiedMayMoveAgainOnceTheBalanceIsOver) {
   EXPECT_TRUE(trail.moved().empty());
 }
 
-TEST(BalancePropertyTest, WhatIsCalledOffComesBackWithoutMuchCopying) {
+TEST(BalancePropertyTest, CancelledDrainIsUndoneWithLittleCopying) {
   RunSeeds(2, 100, [](Random& random) {
     Shape shape = Fine(random);
     shape.brokers += 2;
@@ -449,7 +450,7 @@ TEST(BalancePropertyTest, WhatIsCalledOffComesBackWithoutMuchCopying) {
       running.Begin(plan, wave);
       running.Turn();
     }
-    // No more comes back than had gone, and what was under way then.
+    // The cluster copies back little more than what had moved away or was still moving.
     EXPECT_LE(running.copied() - out, out + out / 10 + (int64_t{100} << 30));
     EXPECT_TRUE(MakeBalancePlan(running.topology(), goals).moves.empty());
   });

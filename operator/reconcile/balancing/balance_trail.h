@@ -1,7 +1,9 @@
-// What has been copied since a balance began: for the sake of loads it stays where it came to until nothing
-// has been copied for an hour, so that plans that are made anew while loads change and replicas lag move
-// nothing twice. Remembered by whoever plans, and lost with the process: then a plan may think better of
-// something once. Pure.
+// Remembers the replicas that the current balance operation has copied. The planner runs again and again
+// while loads change and replicas lag, and this history keeps it from moving a replica twice just to even out
+// load. The history is cleared when nothing has been copied for an hour.
+//
+// The state is only in memory, so a replica may move once more after a restart of the operator. BalanceTrail
+// is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -21,10 +23,10 @@ inline constexpr int64_t kBalanceSettledMs = 30'000;
 
 class BalanceTrail {
  public:
-  // Notes what is being copied. Other brokers than before begin another balance. `now_ms`: of a clock that
-  // doesn't go back.
+  // Records the copies in progress. A change of the desired or drained brokers starts a new balance
+  // operation. `now_ms` may come from any monotonic clock.
   void See(const Topology& topology, const BalanceGoals& goals, int64_t now_ms);
-  // Notes what is about to be copied: it may have arrived before anybody looks again.
+  // Records the copies that are about to start, because they may finish before the next observation.
   void Begin(const Topology& topology, const ReassignPartitions& moves);
   // Keeps the moves of the latest plan for BalanceGoals::pending, until the set of brokers changes.
   void set_pending(PendingMoves pending) { pending_ = std::move(pending); }
@@ -40,8 +42,8 @@ class BalanceTrail {
   MovedReplicas moved_;
   PendingMoves pending_;
   int64_t seen_ms_ = 0;    // The time of the last call to See().
-  int64_t active_ms_ = 0;  // When a copy was last started or seen.
-  int64_t copied_ms_ = 0;  // when something was seen being copied last
+  int64_t active_ms_ = 0;  // The time when a copy was last started or seen.
+  int64_t copied_ms_ = 0;  // The time when a copy was last observed in progress.
 };
 
 }  // namespace dohle::reconcile

@@ -42,7 +42,7 @@ class Wave {
   }
 
   BalanceWave Take(const BalancePlan& plan) {
-    // First what gives room back.
+    // Handle the reassignments in progress first, because cancelling them frees capacity.
     for (const BalanceMove& move : plan.moves) {
       const PartitionPlace& place = At(move);
       if (!place.reassigned()) continue;
@@ -99,7 +99,7 @@ class Wave {
     sending_[place.leader] += counts;
     for (const NodeId id : added) {
       getting_[id] += counts;
-      // What has arrived of it is used on the disk already; how much that is isn't known.
+      // Reserve the full size, although the part that was already copied is then counted twice.
       UseDisk(id, static_cast<double>(place.bytes));
     }
   }
@@ -150,10 +150,11 @@ class Wave {
   int64_t bytes_ = 0;
   absl::flat_hash_map<NodeId, int32_t> sending_, getting_;
   struct Room {
-    double at_all = 0, to_spare = 0;  // bytes that may still come: LeastFree, kDiskLimitMoving
+    // The number of bytes that the disk can still take under LeastFree() and under kDiskLimitMoving.
+    double at_all = 0, to_spare = 0;
   };
   std::vector<Room> rooms_;
-  absl::flat_hash_map<NodeId, size_t> room_of_;  // none: unknown
+  absl::flat_hash_map<NodeId, size_t> room_of_;  // Brokers with unknown disks have no entry.
   BalanceWave wave_;
 };
 
@@ -163,8 +164,8 @@ Topology Begun(Topology topology, const BalancePlan& plan, const BalanceWave& wa
   for (const size_t i : wave.begun) {
     const BalanceMove& move = plan.moves[i];
     PartitionPlace& place = topology.partitions[move.partition];
-    // What was being added and isn't wanted any more goes at once; the rest of what there was goes at the
-    // end.
+    // Replicas that were being added and are no longer wanted disappear immediately. The old replicas stay
+    // until the reassignment completes.
     Replicas had, adding;
     for (const NodeId id : place.replicas) {
       if (!Has(place.adding, id)) had.push_back(id);

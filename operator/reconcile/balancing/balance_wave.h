@@ -1,5 +1,6 @@
-// What of a plan is begun next: as much as limits allow beside what is under way. Level-based: what is under
-// way is read from the topology, so it goes on wherever it was left, by whomever. Pure.
+// Selects the next "wave" of a balance plan, which is the batch of moves that can start now without exceeding
+// the limits. The functions are pure and read the reassignments in progress from the topology. It therefore
+// does not matter which process started them.
 #pragma once
 
 #include <cstdint>
@@ -13,35 +14,40 @@
 namespace dohle::reconcile {
 
 struct MoveLimits {
-  int32_t partitions = 50;             // that are copied at once
-  int64_t bytes = int64_t{100} << 30;  // of all that is copied at once; a single partition may be bigger
-  int32_t partitions_per_broker = 10;  // that a broker gets at once, and that one sends, but for small ones
-  int64_t small_bytes = 16 << 20;      // partitions up to that are small
-  int32_t reordered = 500;             // partitions in one step whose order changes, without data
+  int32_t partitions = 50;  // The maximum number of partitions that are copied at once.
+  // The maximum total size of the concurrent copies. A single copy may be larger.
+  int64_t bytes = int64_t{100} << 30;
+  // The maximum number of partitions that one broker receives, or sends, at once. Small ones do not count.
+  int32_t partitions_per_broker = 10;
+  int64_t small_bytes = 16 << 20;  // The size up to which a partition is small.
+  int32_t reordered = 500;         // The maximum number of moves without copying in one wave.
 };
 
 struct BalanceWave {
-  ReassignPartitions reassign;  // empty: nothing can be begun
-  ElectPreferredLeaders elect;  // empty: nobody to elect (not: all)
-  std::vector<size_t> begun;    // places in the plan's moves, of `reassign`
-  size_t copied = 0;            // of `reassign`, those that copy data
-  int64_t bytes = 0;            // that they copy
-  size_t cancelled = 0;         // that are taken back, or go elsewhere than they were going
-  size_t under_way = 0;         // partitions that are being copied already
-  int64_t bytes_under_way = 0;  // of them whole; how much is left isn't known
-  size_t waiting = 0;           // moves of the plan that come later
-  std::string waits_for;        // a sentence if some wait, or ""
-  bool held = false;            // what copies waits for something that is being done
+  ReassignPartitions reassign;  // The reassignments to start. It may be empty.
+  // The elections to run. Here an empty list means none, so the caller must not send it as a request for all
+  // partitions.
+  ElectPreferredLeaders elect;
+  std::vector<size_t> begun;    // The indexes in BalancePlan::moves of the moves in `reassign`.
+  size_t copied = 0;            // The number of new moves in `reassign` that copy data.
+  int64_t bytes = 0;            // The number of bytes that they copy.
+  size_t cancelled = 0;         // The number of reassignments in progress that are cancelled or redirected.
+  size_t under_way = 0;         // The number of partitions that are already being copied.
+  int64_t bytes_under_way = 0;  // The full size of those copies, regardless of their progress.
+  size_t waiting = 0;           // The number of moves that are left for later waves.
+  std::string waits_for;        // The reason why those moves wait, or "" if none does.
+  bool held = false;            // Set by the caller if the copies are held back until the throttle is set.
 
   bool empty() const { return reassign.moves.empty() && elect.partitions.empty(); }
 };
 
-// `plan` is of this topology. What goes against its goals is taken back or sent elsewhere at once; else moves
-// begin in the order of the plan, each if its leader, its new brokers and their disks have room for it. A
-// partition without a leader waits.
+// Returns the next wave of `plan`, which must have been made for `topology`. Reassignments in progress that
+// differ from the plan are cancelled or redirected immediately. The other moves start in the order of the
+// plan, if the leader, the new brokers and their disks have capacity. A partition without a leader is not
+// copied.
 BalanceWave NextWave(const Topology& topology, const BalancePlan& plan, const MoveLimits& limits);
 
-// As it is once the wave is under way and nothing of it has arrived.
+// Returns the topology as it would be right after `wave` has started, before any copy has finished.
 Topology Begun(Topology topology, const BalancePlan& plan, const BalanceWave& wave);
 
 }  // namespace dohle::reconcile

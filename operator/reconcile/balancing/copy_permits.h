@@ -1,6 +1,9 @@
-// Which topics of Clusters may begin to be copied: whoever changes the number of their replicas asks, who
-// sets the throttle permits it once that is in place. What both forget with the process is asked again. One
-// executor.
+// Makes sure that the replication throttle is in place before the replicas of a topic are copied. The topic
+// reconciler requests a permit before it changes a replication factor. The cluster reconciler grants the
+// permit once it has set the throttle. The state is only in memory, and requests are simply repeated after a
+// restart.
+//
+// CopyPermits is not thread-safe. It must be used on one executor.
 #pragma once
 
 #include <functional>
@@ -12,20 +15,22 @@
 
 namespace dohle::reconcile {
 
-// Who doesn't ask again for so long wants nothing any more.
+// A request, and its permit, expire if the request is not repeated within this time.
 inline constexpr absl::Duration kCopyPermitKept = absl::Seconds(10);
 
 class CopyPermits {
  public:
-  // The clock outlives it. Clusters are called "NS/NAME".
+  // `clock` must outlive this object. All methods identify a Cluster as "NAMESPACE/NAME".
   explicit CopyPermits(const env::Clock& clock) : clock_(clock) {}
-  // Called when something is asked that isn't permitted yet.
+  // Sets a callback that runs whenever Ask() returns false.
   void OnAsked(std::function<void(const std::string& cluster)> asked) { on_asked_ = std::move(asked); }
 
-  // Whether all of these may begin. To be asked again until they may, and when they begin.
+  // Requests permits for `topics` and returns true if all of them are granted. Repeat the call until it
+  // succeeds, and call it again right before the copies start.
   bool Ask(const std::string& cluster, const std::set<std::string>& topics);
-  // What was asked for lately, permitted or not.
+  // Returns the topics with a request that has not expired, whether it was granted or not.
   std::set<std::string> Asked(const std::string& cluster);
+  // Grants the requests for `topics`. Topics without a request are ignored.
   void Permit(const std::string& cluster, const std::set<std::string>& topics);
 
  private:
@@ -35,7 +40,7 @@ class CopyPermits {
   };
   const env::Clock& clock_;
   std::function<void(const std::string& cluster)> on_asked_;
-  std::map<std::string, std::map<std::string, Wish>> wishes_;  // by cluster and topic
+  std::map<std::string, std::map<std::string, Wish>> wishes_;  // Keyed by cluster and then by topic.
 };
 
 }  // namespace dohle::reconcile

@@ -19,7 +19,7 @@ class CopyPermitsTest : public testing::Test {
   std::vector<std::string> woken_;
 };
 
-TEST_F(CopyPermitsTest, AllOfThemMayOrNone) {
+TEST_F(CopyPermitsTest, SucceedsOnlyIfAllTopicsArePermitted) {
   EXPECT_FALSE(permits_.Ask("ns/a", {"t", "u"}));
   EXPECT_EQ(woken_, std::vector<std::string>{"ns/a"});
   EXPECT_EQ(permits_.Asked("ns/a"), (Names{"t", "u"}));
@@ -34,7 +34,7 @@ TEST_F(CopyPermitsTest, AllOfThemMayOrNone) {
       << "the throttle stays until it is seen that they copy";
 }
 
-TEST_F(CopyPermitsTest, WhoAsksNoMoreWantsNothing) {
+TEST_F(CopyPermitsTest, PermitExpiresUnlessRequestedAgain) {
   permits_.Ask("ns/a", {"t"});
   permits_.Permit("ns/a", {"t"});
   world_.RunFor(kCopyPermitKept);

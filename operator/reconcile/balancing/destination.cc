@@ -7,7 +7,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// How much worse loads get by a replica more.
+// Returns by how much an additional follower of `p` would push broker `to` outside its load bands.
 double Harm(const Placement& placement, const LoadBands& bands, uint32_t p, BrokerIndex to) {
   const Loads amounts = placement.LoadOf(p, 1);
   double harm = 0;
@@ -35,7 +35,7 @@ std::optional<BrokerIndex> FindBroker(const Placement& placement, const LoadBand
   // The only replica of a partition is also its leader. It goes where the topic has the fewest leaders,
   // because spreading the leaders later would copy it again.
   const Placement::TopicCount* counts = seats.size() == 1 ? placement.CountsOf(partition.topic) : nullptr;
-  // What is still missing, what has to be copied, how bad it is for the loads: less is better.
+  // The ranking criteria in order of priority. Smaller is better.
   using Badness = std::tuple<int, int, int, int, double, double>;
   std::optional<BrokerIndex> best;
   Badness least;
@@ -48,7 +48,7 @@ std::optional<BrokerIndex> FindBroker(const Placement& placement, const LoadBand
     seats[seat] = b;
     const int racks = placement.DistinctRacks(seats);
     if (racks < least_racks) continue;
-    // Rounded, so that sums in another order make no other choice.
+    // Round the values, so that the order of floating-point additions cannot change the choice.
     const double harm = std::round(Harm(placement, bands, p, b) * 1e6);
     const double busy = std::round(bands.Busyness(placement, partition.topic, b) * 1e6);
     const int leaders = counts == nullptr ? 0 : counts[b].leaders;

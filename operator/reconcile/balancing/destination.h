@@ -1,4 +1,4 @@
-// Which broker a replica that has to go somewhere goes to. Pure.
+// Chooses the destination broker for a replica that a hard goal must place.
 #pragma once
 
 #include <optional>
@@ -8,16 +8,19 @@
 
 namespace dohle::reconcile {
 
-// How many racks a partition of so many replicas should be in.
+// Returns the number of racks over which a partition with `replicas` replicas should be spread.
 int WantedRacks(const Placement& placement, size_t replicas);
 
-// How full a disk may get: to kDiskLimit; or as full as it takes, but rather not (LeastFree).
+// The limit for the usage of a destination disk. kSpare stops at kDiskLimit. kAsked prefers disks below that
+// limit, but may fill a disk until only LeastFree() bytes remain.
 enum class DiskUse : uint8_t { kSpare, kAsked };
 
-// The best broker in place of that at `seat`, or for one more replica if that is behind the last: one that
-// serves, has room, and leaves the partition in at least `least_racks`. More racks come first, as long as
-// they are wanted; then spare room on disks; then what costs no copying; then what is good for the loads.
-// None: there is none.
+// Returns the best broker for the replica at position `seat` of partition `p`, or nullopt if no broker
+// qualifies. A position one past the end asks for an additional replica.
+//
+// The broker must be usable, running and not cordoned. It must have enough disk space and leave the partition
+// in at least `least_racks` racks. Among such brokers, the criteria in order of priority are rack diversity,
+// staying below kDiskLimit, already holding the data, and the effect on the load.
 std::optional<BrokerIndex> FindBroker(const Placement& placement, const LoadBands& bands, uint32_t p,
                                       size_t seat, int least_racks, DiskUse disk = DiskUse::kSpare);
 

@@ -7,7 +7,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// Brokers are asked one after the other, and are written to meanwhile.
+// The tolerance, as a fraction of the disk. The brokers are queried at different times while clients write.
 constexpr double kSameShare = 0.01;
 
 }  // namespace

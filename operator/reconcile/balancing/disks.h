@@ -1,13 +1,16 @@
-// What brokers tell of their disks. Pure.
+// Detects brokers that share one disk.
 #pragma once
 
 #include "operator/reconcile/kafka/topology.h"
 
 namespace dohle::reconcile {
 
-// Whether all brokers have their log directories on one disk, as those on one machine: they tell the same
-// size and the same free space, and each finds as much in use besides its own replicas as the others hold.
-// Then no move makes room nor takes any, but for the time of copying. Those that don't tell don't count.
+// Returns true if all brokers appear to store their logs on the same disk, as they do on a single machine. In
+// that case a move neither frees nor uses space, except while it is copying.
+//
+// The brokers must report the same size and nearly the same free space, and the used space must be large
+// enough for the replicas of all of them. Brokers that report no disk are ignored, and at least two must
+// report one.
 bool ShareDisk(const Topology& topology);
 
 }  // namespace dohle::reconcile

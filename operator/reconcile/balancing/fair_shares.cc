@@ -28,13 +28,14 @@ double FairShares::MostIn(size_t racks, size_t replicas) const {
   const auto wanted = static_cast<double>(replicas);
   if (wanted >= brokers) return wanted * there / brokers;
   if (replicas <= kind_of_rack_.size()) return static_cast<double>(std::min(racks, replicas));
-  // Each of the other racks has one at least.
+  // Each of the other racks holds at least one replica.
   return std::min(there, wanted - static_cast<double>(kind_of_rack_.size() - racks));
 }
 
-// The racks that can be filled least, by what they can get for each of their brokers, get just that; the
-// others share the rest in the same way. Among racks of one number those are the biggest, so the shares are
-// the slopes of the lower hull over (brokers in the biggest racks, the most that they can get).
+// The set of racks that can take the least load per broker gets exactly that load, and the other racks divide
+// the rest in the same way. For a given number of racks, the most constrained set consists of the largest
+// ones. The shares are therefore the slopes of the lower convex hull of the points (brokers in the m largest
+// racks, maximum load of those racks).
 std::vector<double> FairShares::Of(const std::vector<double>& loads) const {
   const size_t racks = kind_of_rack_.size();
   std::vector<double> most(racks + 1);

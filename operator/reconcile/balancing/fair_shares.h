@@ -1,6 +1,6 @@
-// What each broker's share of a load is where replicas of a partition shall stand in different racks: a rack
-// of few brokers gets as many replicas as one of many, so each of its brokers carries more, whatever is
-// moved. Partitions that need fewer racks than there are make up for it as far as they can. Pure.
+// Computes each broker's fair share of a load when replicas must be spread over racks. A small rack receives
+// as many replicas as a large one, so each of its brokers necessarily carries more. Partitions that need
+// fewer racks than the cluster has compensate for this as far as possible.
 #pragma once
 
 #include <cstddef>
@@ -14,22 +14,23 @@ class FairShares {
  public:
   explicit FairShares(const Placement& placement);
 
-  // Brokers in racks of the same size have the same share: they are of one kind.
+  // Brokers in racks of the same size have the same share and form one "kind". These return the number of
+  // kinds and the kind of a usable broker.
   size_t kinds() const { return kinds_; }
   size_t KindOf(BrokerIndex broker) const { return kind_of_[broker]; }
 
-  // By kind, what a broker carries when the load is as even as racks allow. `loads[r]`: of a replica of each
-  // partition with r replicas, in sum.
+  // Returns the load of one broker of each kind when the load is as even as the racks allow. `loads[r]` is
+  // the load of one replica, summed over all partitions that have r replicas.
   std::vector<double> Of(const std::vector<double>& loads) const;
 
  private:
-  // The most that the biggest `racks` racks can get of the replicas of one partition.
+  // Returns how many of a partition's `replicas` replicas the `racks` largest racks can hold at most.
   double MostIn(size_t racks, size_t replicas) const;
 
   size_t kinds_ = 1;
-  std::vector<size_t> kind_of_;              // by broker
-  std::vector<size_t> kind_of_rack_;         // racks by size, the biggest first
-  std::vector<double> brokers_up_to_ = {0};  // in the biggest racks, by their number
+  std::vector<size_t> kind_of_;              // Indexed by broker.
+  std::vector<size_t> kind_of_rack_;         // Indexed by rack, with the largest rack first.
+  std::vector<double> brokers_up_to_ = {0};  // Element n is the number of brokers in the n largest racks.
 };
 
 }  // namespace dohle::reconcile

@@ -13,7 +13,8 @@
 namespace dohle::reconcile {
 namespace {
 
-// The share of each broker, of so many partitions with one replica, with two, and so on.
+// Returns the share of each broker. `racks` has one letter for each broker, and `partitions[i]` is the number
+// of partitions with i + 1 replicas.
 std::vector<double> Shares(const std::string& racks, std::vector<double> partitions) {
   std::string scene;
   for (size_t b = 0; b < racks.size(); ++b) scene += fmt::format("broker {} rack={}\n", b, racks[b]);
@@ -40,7 +41,7 @@ TEST(FairSharesTest, AreEvenWhereRacksAllowIt) {
   EXPECT_EQ(Shares("aab", {0, 0, 0, 6}), (List{8, 8, 8})) << "more than there are brokers";
 }
 
-// Topics with a replica in each rack, somewhere there.
+// Returns random topics whose partitions have one replica on a random broker of each rack.
 Topology Spread(std::mt19937_64& random, int racks, int brokers) {
   Topology topology;
   for (int b = 0; b < brokers; ++b) topology.brokers.push_back(BrokerInRack(b, racks));
@@ -64,7 +65,7 @@ Topology Spread(std::mt19937_64& random, int racks, int brokers) {
   return topology;
 }
 
-TEST(FairSharesTest, ANewBrokerSharesWhatItsRackHasAndLeadsAsMuchAsOthers) {
+TEST(FairSharesTest, NewBrokerSharesReplicasOfItsRackAndGetsEqualLeaders) {
   RunSeeds(40, 200, [](std::mt19937_64& random) {
     const int racks = 2 + Below(random, 2), brokers = racks + Below(random, 6);
     Topology topology = Spread(random, racks, brokers);

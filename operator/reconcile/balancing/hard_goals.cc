@@ -44,7 +44,7 @@ class HardGoals {
   const PlacedBroker& Broker(BrokerIndex b) const { return placement_.brokers()[b]; }
   std::string NameOf(uint32_t p) const { return reconcile::NameOf(topology_, topology_.partitions[p]); }
   size_t Usable() const { return placement_.usable().size(); }
-  // Nobody is awaited whose rack may ask for another place.
+  // A broker that has not registered yet may add a rack, which would change the best placement.
   bool AllRacksKnown() const { return placement_.awaited() == kNoNode; }
   int RacksToKeep(uint32_t p, size_t replicas) const {
     return std::min(placement_.DistinctRacks(At(p).seats), WantedRacks(placement_, replicas));
@@ -71,7 +71,7 @@ class HardGoals {
     }
   }
 
-  // The replica that is missed least: never one of the last in sync, nor the leader while there is another.
+  // Removes the most dispensable replica. It prefers replicas that are out of sync, and then followers.
   void DropReplica(uint32_t p) {
     const Seats& seats = At(p).seats;
     const PartitionPlace& place = topology_.partitions[p];
@@ -94,7 +94,8 @@ class HardGoals {
     placement_.SetSeats(p, rest, MoveReason::kReplicationFactor);
   }
 
-  // Of those that are down as much as can be; those that serve all the way or not at all.
+  // Drains either the brokers that are down, as far as possible, or the running ones, completely or not at
+  // all.
   void EmptyBrokers(bool down) {
     const auto concerned = [&](BrokerIndex b) { return Broker(b).drained && Broker(b).down == down; };
     if (std::none_of(placement_.brokers().begin(), placement_.brokers().end(),
@@ -106,7 +107,7 @@ class HardGoals {
       const Seats& seats = At(p).seats;
       if (std::any_of(seats.begin(), seats.end(), concerned)) held.push_back(p);
     }
-    // Big ones first, while there is room for them.
+    // Place large partitions first, while there is still room for them.
     std::stable_sort(held.begin(), held.end(),
                      [&](uint32_t a, uint32_t b) { return At(a).bytes > At(b).bytes; });
     const Placement untouched = down ? Placement({}, {}) : placement_;
@@ -232,7 +233,8 @@ class HardGoals {
   Placement& placement_;
   std::vector<BalanceBlock>& blocks_;
   LoadBands bands_;
-  std::map<size_t, std::vector<uint32_t>> too_few_brokers_, too_few_for_drain_;  // topics, by replicas
+  // The affected topics, keyed by the number of replicas that they need.
+  std::map<size_t, std::vector<uint32_t>> too_few_brokers_, too_few_for_drain_;
   std::vector<uint32_t> leaderless_, unfollowable_;
   std::map<MoveReason, std::vector<uint32_t>> unplaced_;
 };

@@ -1,4 +1,5 @@
-// What must be so whatever it costs: replication factors, emptied brokers, racks, disks. Pure.
+// The hard goals of the balance planner, which apply regardless of cost: replication factors, drained
+// brokers, racks and disk limits.
 #pragma once
 
 #include <vector>
@@ -8,9 +9,9 @@
 
 namespace dohle::reconcile {
 
-// Moves in `placement` what has to be moved. What can't be had is told in `blocks` and left as it is. A
-// broker that serves is emptied all the way or not at all; of one that is down as much is copied elsewhere as
-// can be.
+// Makes the changes to `placement` that the hard goals require. Goals that cannot be met are appended to
+// `blocks`. Running brokers are drained completely or not at all, except for partitions without a leader.
+// Brokers that are down are drained as far as possible.
 void ReachHardGoals(const Topology& topology, const BalanceGoals& goals, Placement& placement,
                     std::vector<BalanceBlock>& blocks);
 

@@ -56,7 +56,7 @@ class Leadership {
   // outside than it is. Each partition may appear once.
   bool KeepsTraffic(absl::Span<const LeaderTransfer> transfers) const;
 
-  // How many partitions of one topic each broker should lead.
+  // The number of partitions of one topic that each broker should lead.
   struct Range {
     int32_t least = 0, most = 0;
     int32_t Excess(int32_t leaders) const { return std::max({leaders - most, least - leaders, 0}); }
@@ -80,7 +80,8 @@ class Leadership {
   void Transfer(const LeaderTransfer& transfer, Copying copying, MoveReason reason);
 
  private:
-  // Returns the seat that the new leader has, or the seat whose replica it replaces.
+  // Returns the position of the new leader in the replica list, or the position of the replica that it
+  // replaces.
   std::optional<size_t> SeatFor(const LeaderTransfer& transfer, Copying copying) const;
 
   Placement& placement_;

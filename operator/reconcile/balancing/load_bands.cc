@@ -6,14 +6,14 @@
 namespace dohle::reconcile {
 namespace {
 
-// One replica of a topic too many on a broker is worth half of one replica too many.
+// An excess replica of one topic weighs half as much as an excess in the total number of replicas.
 constexpr double kTopicWeight = 0.5;
 
 double Most(double mean, double tolerance) {
   return std::max(std::ceil(mean) + 1, std::ceil(mean * (1 + 2 * tolerance)));
 }
 
-// Of a replica of each partition, by how many the partition has.
+// Returns the input for FairShares::Of(): the load of one follower, summed by replication factor.
 std::vector<double> LoadsByReplicas(const Placement& placement, size_t load) {
   std::vector<double> loads;
   for (uint32_t p = 0; p < placement.partitions().size(); ++p) {
@@ -24,7 +24,7 @@ std::vector<double> LoadsByReplicas(const Placement& placement, size_t load) {
   return loads;
 }
 
-// Of one less, or of one more where `less` is -1.
+// Returns the gain of removing one replica, or of adding one if `less` is -1.
 double CountGain(double count, double most, double less) {
   return std::max(0.0, count - most) - std::max(0.0, count - less - most);
 }
@@ -38,7 +38,7 @@ LoadBands::LoadBands(const Placement& placement, const BalanceGoals& goals, doub
     for (size_t i = 0; i < kLoadKinds; ++i) totals_[i] += broker.load[i];
   }
   for (size_t i = 0; i < kLoadKinds; ++i) {
-    // Any replica may lead: racks don't keep leaders from being even.
+    // Any replica can be the leader, so racks do not constrain the loads of leaders.
     std::vector<double> shares(shares_.kinds(), totals_[i] / brokers);
     const bool leaders = i == Of(Load::kLeaders) || i == Of(Load::kBytesIn) || i == Of(Load::kBytesOut);
     if (!leaders) shares = shares_.Of(LoadsByReplicas(placement, i));
@@ -63,7 +63,7 @@ LoadBands::LoadBands(const Placement& placement, const BalanceGoals& goals, doub
 }
 
 void LoadBands::MeasureTopics(const Placement& placement, double tolerance) {
-  // What a partition with r replicas puts on a broker of each kind.
+  // Element r holds the share of each kind of broker in one partition with r replicas.
   std::vector<std::vector<double>> of_partition;
   most_replicas_.reserve(placement.topics().size() * shares_.kinds());
   for (const Placement::TopicTotal& topic : placement.topics()) {

@@ -1,4 +1,5 @@
-// How far loads are out of balance, as one figure that gets smaller by a good move. Pure.
+// Measures imbalance. Each load of each broker has an acceptable range, called a band. The imbalance is the
+// sum of the amounts by which loads lie outside their bands, and a good move reduces it.
 #pragma once
 
 #include <algorithm>
@@ -9,30 +10,32 @@
 
 namespace dohle::reconcile {
 
-// Between which loads a broker may be. What lies outside counts in shares of the mean of all brokers.
+// The acceptable range of one load on one broker, around the broker's fair `share`.
 struct LoadBand {
   double share = 0, lower = 0, upper = 0;
-  double weight = 1;   // 1 / what a broker has in the mean
-  double of_most = 1;  // 1 / upper: with it a load is a share of what a broker may have
+  double weight = 1;   // The reciprocal of the mean load of all brokers.
+  double of_most = 1;  // The reciprocal of `upper`.
 
+  // Returns how far `load` lies outside the band, as a fraction of the mean load.
   double Excess(double load) const { return std::max({load - upper, lower - load, 0.0}) * weight; }
 };
 
 class LoadBands {
  public:
-  // Within `tolerance` around what is each broker's share now (fair_shares.h). Counts may always be the share
-  // rounded either way.
+  // Creates bands of the relative width `tolerance` around each broker's current fair share (fair_shares.h).
+  // For counts, the band always includes the share rounded up and rounded down.
   LoadBands(const Placement& placement, const BalanceGoals& goals, double tolerance);
 
-  // Of a usable broker.
+  // Returns the band of a usable broker.
   const LoadBand& BandOf(Load load, BrokerIndex broker) const {
     return bands_[broker][static_cast<size_t>(load)];
   }
-  // Of all, and what of it a broker has in the mean, 1 at least.
+  // Total() returns the sum of a load over all brokers. Scale() returns its mean per usable broker, but at
+  // least 1.
   double Total(Load load) const { return totals_[static_cast<size_t>(load)]; }
   double Scale(Load load) const { return scales_[static_cast<size_t>(load)]; }
 
-  // Most replicas of a topic that a usable broker may have.
+  // Returns the maximum number of replicas of `topic` that a usable broker should hold.
   double MostReplicas(uint32_t topic, BrokerIndex broker) const {
     return most_replicas_[topic * shares_.kinds() + shares_.KindOf(broker)];
   }
@@ -42,33 +45,34 @@ class LoadBands {
   // Returns whether the number of partitions that a usable broker leads is outside its band.
   bool LeadersOut(const Placement& placement) const;
 
-  // How much better it is when a replica goes to another broker, in shares of a mean broker; below 0: worse.
-  // Counting what it puts on a broker wherever it is, as the sum of its leaving and its coming: many brokers
-  // are looked at for each that it may leave.
+  // These return by how much the imbalance falls when a follower of `p` leaves `from` or arrives at `to`. A
+  // negative gain is a loss. The gain of a move is the sum of both. They are separate because the planner
+  // tries many destinations for each source.
   double LeavingGain(const Placement& placement, uint32_t p, BrokerIndex from) const;
   double ComingGain(const Placement& placement, uint32_t p, BrokerIndex to) const;
   // Returns the same for the number of leaders, when one leadership goes from `from` to `to`.
   double LeaderGain(const Placement& placement, BrokerIndex from, BrokerIndex to) const;
   // Like LeaderGain, but it also rewards getting closer to the mean within the bands.
   double EvenLeaderGain(const Placement& placement, BrokerIndex from, BrokerIndex to) const;
-  // How busy a broker is, 1 = as the mean; for choosing among brokers that are as good.
+  // Returns the utilization of a broker, where 1 means that its loads are at the top of their bands on
+  // average. It breaks ties between otherwise equal brokers.
   double Busyness(const Placement& placement, uint32_t topic, BrokerIndex broker) const;
 
  private:
-  // Of so much less there; below 0: so much more.
+  // Returns the gain of reducing one load of `broker` by `amount`, which may be negative.
   double OneGain(Load load, const Placement& placement, double amount, BrokerIndex broker) const {
     const LoadBand& band = BandOf(load, broker);
     const double now = placement.brokers()[broker].load[static_cast<size_t>(load)];
     return band.Excess(now) - band.Excess(now - amount);
   }
-  // `less`: 1 = the broker gives a replica away, -1 = it gets one.
+  // `less` is 1 if the broker loses the replica and -1 if it gains it.
   double ReplicaGain(const Placement& placement, uint32_t p, BrokerIndex broker, double less) const;
   void MeasureTopics(const Placement& placement, double tolerance);
 
   FairShares shares_;
   Loads totals_ = {}, scales_ = {};
-  std::vector<std::array<LoadBand, kLoadKinds>> bands_;  // by broker
-  std::vector<float> most_replicas_;                     // by topic and kind of broker
+  std::vector<std::array<LoadBand, kLoadKinds>> bands_;  // Indexed by broker.
+  std::vector<float> most_replicas_;                     // Indexed by topic and then by kind of broker.
   double topic_weight_ = 0;
 };
 

@@ -12,12 +12,12 @@ namespace {
 
 using Freedom = PlacedPartition::Freedom;
 
-// What a move must bring: a share of what it costs, both in shares of a mean broker.
+// A move must gain at least this fraction of the bytes that it copies. Both are relative to the mean broker.
 constexpr double kGainPerCost = 0.05;
 constexpr double kLeastGain = 1e-7;
-// How much being less busy counts among brokers that are as good.
+// The weight of a broker's utilization, which only breaks ties.
 constexpr double kBusynessWeight = 1e-3;
-// Ends by itself long before; held so that a plan's time has a bound.
+// The search normally converges much earlier. This limit bounds the planning time.
 constexpr int kMostRounds = 20;
 
 class ReplicaMoves {
@@ -56,10 +56,10 @@ class ReplicaMoves {
     uint32_t partition;
   };
   double LoadAt(BrokerIndex b, Load load) const { return placement_.brokers()[b].load[Of(load)]; }
-  // Above its share; below 0: under it.
+  // Returns how far a broker's load is above its fair share. The result is negative below the share.
   double Over(BrokerIndex b, Load load) const { return LoadAt(b, load) - bands_.BandOf(load, b).share; }
 
-  // Partitions by broker as of now; those that arrive later are looked at in the next round.
+  // Builds an index of the partitions on each broker. Later moves are only reflected in the next round.
   void ListPartitions() {
     const size_t brokers = placement_.brokers().size();
     begins_.assign(brokers + 1, 0);
@@ -74,7 +74,7 @@ class ReplicaMoves {
     }
   }
 
-  // Usable brokers, those first that have most beyond their share.
+  // Returns the usable brokers, starting with the one that is furthest above its share.
   std::vector<BrokerIndex> ByLoad(Load load) const {
     std::vector<BrokerIndex> brokers = placement_.usable();
     std::stable_sort(brokers.begin(), brokers.end(),
@@ -93,7 +93,7 @@ class ReplicaMoves {
     return std::any_of(held.begin(), held.end(), [&](BrokerIndex b) { return !Contains(seats, b); });
   }
 
-  // The partitions on a broker, first those that bring most for their bytes.
+  // Returns the movable partitions on a broker, starting with those that shed the most load per copied byte.
   const std::vector<Candidate>& CandidatesOn(BrokerIndex b, Load load) {
     candidates_.clear();
     for (size_t i = begins_[b]; i < begins_[b + 1]; ++i) {
@@ -115,15 +115,15 @@ class ReplicaMoves {
     return candidates_;
   }
 
-  // Whether the broker may get one more replica of the topic. What it may goes first: else a new broker gets
-  // all of a few topics, which swaps alone would spread again.
+  // Returns true if the broker may take another replica of the topic. Such moves are tried first. Otherwise a
+  // new broker would receive a few topics entirely, and only swaps could spread them again.
   bool HasRoom(BrokerIndex to, uint32_t p) const {
     const uint32_t topic = placement_.partition(p).topic;
     const Placement::TopicCount* counts = placement_.CountsOf(topic);
     return counts == nullptr || counts[to].replicas < bands_.MostReplicas(topic, to);
   }
 
-  // Above the band: away with what brings it down.
+  // Moves replicas off a broker until its load is no longer above its band.
   void Push(BrokerIndex from, Load load) {
     const LoadBand& band = bands_.BandOf(load, from);
     for (const bool spread : {true, false}) {
@@ -133,7 +133,8 @@ class ReplicaMoves {
         const size_t seat = SeatOf(candidate.partition, from);
         const double amount = placement_.LoadOf(candidate.partition, seat)[Of(load)];
         MoveToBest(candidate.partition, seat, [&](BrokerIndex to) {
-          // Not from one that has enough to the next for the topic's sake.
+          // In the first pass, the destination must stay within its share, or it would have to shed load in
+          // turn.
           if (spread) return Over(to, load) + amount <= 0 && HasRoom(to, candidate.partition);
           return Over(to, load) + amount < Over(from, load);
         });
@@ -141,7 +142,8 @@ class ReplicaMoves {
     }
   }
 
-  // Below the band: those above their share give, who has most beyond it first.
+  // Fills the brokers that are below their bands, taking first from the broker that is furthest above its
+  // share.
   void Pull(Load load) {
     const auto lacks = [&](BrokerIndex b) { return LoadAt(b, load) < bands_.BandOf(load, b).lower; };
     std::vector<BrokerIndex> idle;
@@ -184,13 +186,13 @@ class ReplicaMoves {
     }
   }
 
-  // A replica that may leave its broker, and what is the same wherever it goes.
+  // A replica that may move, with the terms of its profit that do not depend on the destination.
   struct Offer {
     uint32_t partition;
     BrokerIndex from;
     double leaving_gain;
     double copy_cost;
-    bool held;  // by `from`: what is on its way there may as well go elsewhere
+    bool held;  // True if `from` already holds the data. A copy that is only planned is free to redirect.
   };
   Offer OfferOf(uint32_t p, BrokerIndex from) const {
     return {p, from, bands_.LeavingGain(placement_, p, from),
@@ -198,7 +200,7 @@ class ReplicaMoves {
             placement_.Holds(p, from)};
   }
 
-  // How much is won if the replica goes there; less than nothing: more is lost than won.
+  // Returns the gain of moving the replica to `to`, minus the cost of copying it. The result may be negative.
   double Profit(const Offer& offer, BrokerIndex to, bool held) const {
     const int copies = (held ? 0 : 1) - (offer.held ? 0 : 1);
     const double gain = offer.leaving_gain + bands_.ComingGain(placement_, offer.partition, to);
@@ -207,7 +209,7 @@ class ReplicaMoves {
     return bands_.LeaderGain(placement_, offer.from, to) - copies * offer.copy_cost;
   }
 
-  // `allowed` says of a broker whether it may go there.
+  // Moves a replica to the most profitable broker that `allowed` accepts. Returns true if it moved.
   template <typename Allowed>
   bool MoveToBest(uint32_t p, size_t seat, const Allowed& allowed,
                   const std::vector<BrokerIndex>* among = nullptr) {
@@ -253,7 +255,7 @@ class ReplicaMoves {
 
 using Gain = double (LoadBands::*)(const Placement&, BrokerIndex, BrokerIndex) const;
 
-// Each partition gets the leader that is best; again, until nothing is better or `enough` says so.
+// Repeatedly gives each partition its best leader, until nothing improves or `enough` returns true.
 void ChooseLeaders(const LoadBands& bands, const Leadership& leadership, Placement& placement, Gain gain_of,
                    absl::FunctionRef<bool()> enough) {
   for (int round = 0; round < kMostRounds; ++round) {
@@ -288,7 +290,7 @@ void BalanceLeaders(const LoadBands& bands, const Leadership& leadership, Placem
     const int64_t before = placement.changes();
     ChooseLeaders(bands, leadership, placement, &LoadBands::LeaderGain, enough);
     if (enough()) return;
-    // All are at the edge of their bands: nearer to the mean makes room.
+    // The remaining candidates are at the edge of their bands. Moving them closer to the mean makes room.
     ChooseLeaders(bands, leadership, placement, &LoadBands::EvenLeaderGain, enough);
     if (enough() || placement.changes() == before) return;
   }

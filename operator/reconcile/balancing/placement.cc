@@ -11,7 +11,8 @@ namespace {
 
 PlacedPartition::Freedom FreedomOf(const PartitionPlace& p) {
   if (p.reassigned()) return PlacedPartition::Freedom::kReturns;
-  // A partition that is in need of its brokers' bandwidth isn't moved for the sake of theirs.
+  // An offline or under-replicated partition needs its brokers' bandwidth to recover, so it is not moved for
+  // load.
   const bool well = p.leader != kNoNode && p.in_sync.size() == p.replicas.size();
   return well ? PlacedPartition::Freedom::kMoves : PlacedPartition::Freedom::kStays;
 }
@@ -70,7 +71,7 @@ void Placement::AddBrokers(const Topology& topology, const BalanceGoals& goals) 
   const auto unknown = std::find_if(goals.brokers.begin(), goals.brokers.end(),
                                     [&](NodeId id) { return !index_.contains(id); });
   if (unknown != goals.brokers.end()) awaited_ = *unknown;
-  // Those that are gone stand in no rack that anybody else stands in.
+  // The rack of an unregistered broker is unknown, so each one gets a rack of its own.
   auto next_rack = static_cast<uint16_t>(rack_of.size());
   const auto lost = [&](NodeId id) {
     if (index_.contains(id)) return;

@@ -1,6 +1,8 @@
-// Where every replica shall be, as planners change it: partitions with their seats, and what that puts on
-// each broker. The first seat is the preferred leader's. Compact: 100,000 partitions are some 8 MB. One
-// planner.
+// The working model of the balance planner: the planned replicas of every partition, and the load that they
+// put on each broker. A "seat" is a position in a partition's replica list, and seat 0 is the preferred
+// leader. A partition `p` is identified by its index in Topology::partitions.
+//
+// The model is compact, and 100,000 partitions take about 8 MB. Placement is not thread-safe.
 #pragma once
 
 #include <array>
@@ -16,10 +18,10 @@
 
 namespace dohle::reconcile {
 
-using BrokerIndex =
-    uint16_t;  // a place in Placement::brokers(): those registered and those that hold replicas
+// An index into Placement::brokers(), which has all brokers that are registered or hold replicas.
+using BrokerIndex = uint16_t;
 using Seats = absl::InlinedVector<BrokerIndex, 8>;
-using Loads = std::array<double, kLoadKinds>;  // by Load
+using Loads = std::array<double, kLoadKinds>;  // Indexed by Load.
 constexpr size_t Of(Load load) { return static_cast<size_t>(load); }
 
 inline bool Contains(const Seats& seats, BrokerIndex broker) {
@@ -32,31 +34,32 @@ inline bool Contains(const Seats& seats, BrokerIndex broker) {
 struct PlacedBroker {
   NodeId id = kNoNode;
   uint16_t rack = 0;
-  bool usable = false;  // may be given replicas: wanted, registered, not to be emptied
+  bool usable = false;  // True if the broker is desired, registered and not drained.
   bool drained = false;
-  bool down = true;        // fenced or not registered
-  bool cordoned = false;   // takes no new replicas
-  double disk_bytes = 0;   // infinite: unknown, or not to be judged
-  double other_bytes = 0;  // on its disks besides the partitions
+  bool down = true;        // True if the broker is fenced or not registered.
+  bool cordoned = false;   // True if the broker accepts no new replicas.
+  double disk_bytes = 0;   // The size of its disks. It is infinite if they are unknown or shared.
+  double other_bytes = 0;  // The disk space that is used by anything other than replicas.
   Loads load = {};
 };
 
 struct PlacedPartition {
-  // For the load's sake: may be moved; may only go back to what still holds it; stays.
+  // The moves that the load goals may make. kMoves allows any move, kReturns only allows a move back to a
+  // broker that still holds the data, and kStays allows none.
   enum class Freedom : uint8_t { kMoves, kReturns, kStays };
 
   Seats seats;
   uint32_t topic = 0;
   MoveReason reason = MoveReason::kNone;
   Freedom freedom = Freedom::kMoves;
-  Seats arrived;  // brokers that it has been moved to in this balance: it stays there
+  Seats arrived;  // The brokers to which the current balance has moved it. Those replicas stay.
   double bytes = 0;
   double bytes_in = 0, bytes_out = 0;  // The steady client traffic, in bytes per second.
 };
 
 class Placement {
  public:
-  // At first: what is there when all that is under way has been done.
+  // Starts from the state in which all reassignments in progress have completed.
   Placement(const Topology& topology, const BalanceGoals& goals);
 
   const std::vector<PlacedBroker>& brokers() const { return brokers_; }
@@ -64,28 +67,30 @@ class Placement {
   const PlacedPartition& partition(uint32_t p) const { return partitions_[p]; }
   const std::vector<BrokerIndex>& usable() const { return usable_; }
   BrokerIndex IndexOf(NodeId id) const { return index_.at(id); }
-  int racks() const { return racks_; }  // with a usable broker
-  // The first of those wanted that isn't registered; kNoNode: all are.
+  int racks() const { return racks_; }  // Returns the number of racks with a usable broker.
+  // Returns the first desired broker that is not registered, or kNoNode if all are.
   NodeId awaited() const { return awaited_; }
 
-  // `reason` is kept if it is the first. Replaces the broker at a seat; sets all of them; makes a seat first.
+  // Move() replaces the broker at one seat, SetSeats() replaces all replicas, and Prefer() swaps a seat with
+  // that of the preferred leader. A partition keeps the `reason` of its first change.
   void Move(uint32_t p, size_t seat, BrokerIndex to, MoveReason reason);
   void SetSeats(uint32_t p, const Seats& seats, MoveReason reason);
   void Prefer(uint32_t p, size_t seat, MoveReason reason);
 
-  // What has been copied to there already, or is being copied: costs nothing.
+  // Returns true if `broker` has the data of `p` or is copying it, so that placing a replica there is free.
   bool Holds(uint32_t p, BrokerIndex broker) const { return Contains(held_[p], broker); }
   const Seats& held(uint32_t p) const { return held_[p]; }
-  // How often something was changed.
+  // Returns the number of changes so far.
   int64_t changes() const { return changes_; }
-  // As if all had been moved: what costs something, and the sums, are those of a topology like that.
+  // Treats all planned moves as completed. It updates Holds() and recomputes the brokers' loads from scratch.
   void Settle();
 
-  // What the replica on `seat` puts on its broker.
+  // Returns the load that the replica at `seat` puts on its broker.
   Loads LoadOf(uint32_t p, size_t seat) const;
   int DistinctRacks(const Seats& seats) const;
-  // Whether the disk takes one more replica of that size: within kDiskLimit; so that it isn't fuller than
-  // that of `from` is now, which gives it away; or at all.
+  // These return true if `broker` has room for `bytes` more. Fits() applies kDiskLimit. FitsFrom() also
+  // accepts a disk that ends up no fuller than that of `from` is now. FitsAtAll() only keeps LeastFree()
+  // free.
   bool Fits(BrokerIndex broker, double bytes) const { return FullAfter(broker, bytes) <= kDiskLimit; }
   bool FitsFrom(BrokerIndex from, BrokerIndex broker, double bytes) const {
     return Fits(broker, bytes) || FullAfter(broker, bytes) <= FullAfter(from, 0);
@@ -96,17 +101,18 @@ class Placement {
   }
   LoadSpreads Spreads() const;
 
-  // Replicas and leaders of a topic on a broker, for topics of more than one partition; null for the others.
+  // The number of replicas and leaders of one topic on one broker.
   struct TopicCount {
     int32_t replicas = 0, leaders = 0;
   };
+  // Returns the counts of `topic`, indexed by broker, or null if the topic has only one partition.
   const TopicCount* CountsOf(uint32_t topic) const {
     return row_of_topic_[topic] == kNoRow ? nullptr
                                           : &counts_[size_t{row_of_topic_[topic]} * brokers_.size()];
   }
   struct TopicTotal {
     int32_t partitions = 0, replicas = 0;
-    uint32_t first = 0;  // partition
+    uint32_t first = 0;  // The index of the topic's first partition.
   };
   const std::vector<TopicTotal>& topics() const { return topics_; }
 
@@ -119,7 +125,7 @@ class Placement {
   void MeasureDisks(const Topology& topology);
   void Count(uint32_t p, int sign);
   void Explain(uint32_t p, MoveReason reason);
-  // As a share of the disk.
+  // Returns the disk usage, as a fraction, after `bytes` are added.
   double FullAfter(BrokerIndex broker, double bytes) const {
     const PlacedBroker& b = brokers_[broker];
     return (b.other_bytes + b.load[static_cast<size_t>(Load::kBytes)] + bytes) / b.disk_bytes;
@@ -135,7 +141,7 @@ class Placement {
   std::vector<Seats> held_;
   std::vector<TopicTotal> topics_;
   std::vector<uint32_t> row_of_topic_;
-  std::vector<TopicCount> counts_;  // rows of brokers
+  std::vector<TopicCount> counts_;  // One row for each topic, and one column for each broker.
 };
 
 }  // namespace dohle::reconcile

@@ -15,19 +15,19 @@ namespace {
 constexpr const char* kRates[] = {kLeaderThrottle, kFollowerThrottle};
 constexpr const char* kReplicas[] = {"leader.replication.throttled.replicas", kThrottledReplicas};
 
-// Of what is to spare; the rest is for what comes unannounced.
+// The fraction of the unused capacity that copies may use. The rest is headroom for bursts.
 constexpr double kShare = 0.8;
-// Of the load, however full the network is.
+// The throttle is at least this fraction of the client load, even on a saturated network.
 constexpr double kLeastShare = 0.2;
-// Of what clients add to a copy meanwhile.
+// The throttle is at least this multiple of the produce rate, so that a new replica can catch up.
 constexpr double kKeepUp = 2;
-// By how much a rate that is set must differ from what is to spare to be set anew.
+// The throttle is only updated if it would change by at least this fraction.
 constexpr double kStep = 0.25;
 
 // An automatic throttle is never lower than this, so that every copy finishes.
 constexpr int64_t kMinThrottleBytesPerSecond = 1 << 20;
 
-// What is missing of less than this is copied before a throttle is in place.
+// A smaller amount of missing data would be copied before a throttle could take effect.
 constexpr int64_t kLeastRefill = 256 << 20;
 
 bool IsThrottled(const Topology& topology, const std::string& topic) {
@@ -130,7 +130,7 @@ std::set<std::string> RefilledTopics(const Topology& topology) {
       if (!Has(place.adding, id)) wanted[id] += place.bytes;
     }
   }
-  absl::flat_hash_map<NodeId, bool> refilled;  // of those that serve
+  absl::flat_hash_map<NodeId, bool> refilled;  // Only unfenced brokers have an entry.
   for (const BrokerPlace& broker : topology.brokers) {
     if (broker.fenced || broker.log_dirs.empty()) continue;
     const int64_t lacks = wanted[broker.id] - broker.bytes;

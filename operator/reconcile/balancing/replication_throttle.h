@@ -1,9 +1,9 @@
-// How fast replicas may be copied (KIP-73), so that clients don't notice: a rate that holds for all brokers,
-// and the topics that it is for, as long as they are being copied. Pure.
+// Pure functions that compute the replication throttle (KIP-73), which keeps copies from disturbing clients.
+// The throttle consists of one rate for all brokers and of the set of topics that are being copied.
 //
-// The rates are the brokers' dynamic defaults, so that one of them that is away leaves nothing behind; who
-// set them is known from what the operator remembers of those (cluster/live_config_plan.h). Of a topic all
-// replicas are throttled (`*`): lists of replicas are those of others, and left alone.
+// The rate is set as a cluster-wide dynamic default, so that a broker that is down cannot keep a stale value.
+// The operator records which defaults it has set (cluster/live_config_plan.h). It always throttles all
+// replicas of a topic with `*`. An explicit list of replicas was set by another tool and is left unchanged.
 #pragma once
 
 #include <cstdint>
@@ -30,11 +30,13 @@ struct ThrottleGoals {
   int64_t set_bytes_per_second = 0;
 };
 
-// Bytes a second for each broker, in and out; 0: no throttle. What is to spare: four fifths of what the
-// network has beside the load of the busiest broker. But a fifth of that load at least, as a network may take
-// more than it is said to and new brokers relieve a full one only once they have their replicas; and twice
-// what clients add meanwhile, as a copy that gets less than that is never done. It changes by a fourth at
-// least, as loads go up and down all the time.
+// Returns the throttle in bytes per second for each broker and direction, or 0 for no throttle.
+//
+// An automatic throttle is 80% of the network capacity that the busiest broker leaves unused. It is at least
+// 20% of that broker's load, because the capacity may be underestimated, and because new brokers can only
+// relieve a saturated one after they have their replicas. It is also at least twice the produce rate of the
+// copied partitions, so that the copies can finish. The current throttle is kept unless the new one differs
+// by 25% or more, because loads fluctuate constantly.
 int64_t ThrottleRate(const ThrottleGoals& goals);
 
 // Returns the bytes per second that the busiest broker receives or sends, whichever is more. This covers
@@ -46,22 +48,25 @@ double BusiestBroker(const Topology& topology);
 // receives or sends most of them. It uses the recent traffic.
 double BusiestCopier(const Topology& topology);
 
-// The dynamic defaults of brokers for a rate; none for 0.
+// Returns the dynamic broker defaults that set the given throttle, or an empty map for 0.
 std::map<std::string, std::string> ThrottleConfigs(int64_t bytes_per_second);
-// The rate of such defaults; 0: none is set. What isn't a number is some rate of others.
+// Returns the throttle in the dynamic defaults `configs`, or 0 if none is set. A value that is not a positive
+// number still counts as a throttle, and the result is then 1.
 int64_t ThrottleOf(const std::map<std::string, std::string>& configs);
 
-// Whether replicas are being copied to brokers that didn't have them, whoever asked for it; of which topics.
+// Copies() returns true if any reassignment is adding replicas, no matter who started it. CopiedTopics()
+// returns the affected topics.
 bool Copies(const Topology& topology);
 std::set<std::string> CopiedTopics(const Topology& topology);
 
-// Topics of which replicas that had been there before are copied anew: a broker that serves lacks more than
-// half of what it should hold, as its disk was lost; once they are throttled, until they are in sync. Who was
-// only away for a while catches up unthrottled: at less than what clients bring it never would.
+// Returns the topics whose replicas are being copied again after the loss of a disk. This is assumed when an
+// unfenced broker lacks more than half of its data and more than 256 MiB. A topic that is already throttled
+// stays in the result until its replicas are in sync. A broker that was only down for a while catches up
+// without a throttle, because it would never catch up at less than the produce rate.
 std::set<std::string> RefilledTopics(const Topology& topology);
 
-// What makes `copied` the topics that are throttled, as far as they are there. Nothing as long as it isn't
-// known what is set (Topology::throttled_topics).
+// Returns the changes that throttle exactly the existing topics in `copied`. The result is empty while
+// Topology::throttled_topics is unknown.
 AlterConfigs ThrottleTopics(const Topology& topology, const std::set<std::string>& copied);
 
 }  // namespace dohle::reconcile

@@ -1,12 +1,13 @@
-// Topologies, goals and plans as text, for tests of planners. One thing a line:
+// Converts topologies, goals and plans from and to text, for tests of planners. Each line describes one item:
 //   broker 0 rack=a disk=100G free=60G fenced cordoned
 //   topic orders min_isr=2
-//   orders-0 0,1,2 bytes=1G leader=1 isr=0,1 adding=2 removing=0      leader: the first if not said, or none
-//   orders-0..11 over=0,1,2 rf=2 bytes=1G                             one after the other, like Kafka
-//   orders-0 0,1,2 in=10M out=20M                                     bytes per second of each partition
-// and of goals:
+//   orders-0 0,1,2 bytes=1G leader=1 isr=0,1 adding=2 removing=0
+//   orders-0..11 over=0,1,2 rf=2 bytes=1G
+//   orders-0 0,1,2 in=10M out=20M
+// The leader is the first replica unless `leader` names another one or is `none`. `over` assigns the replicas
+// round-robin. `in` and `out` are the bytes per second of each partition. These lines set goals:
 //   use 0,1,2     drain 2     rf orders 4     tolerance 20     hard goals only     only factors
-// Figures take K, M, G, T (powers of 1024). Wrong lines end the program.
+// Numbers may have the suffixes K, M, G and T (powers of 1024). A malformed value aborts the program.
 #pragma once
 
 #include <fmt/format.h>
@@ -29,7 +30,7 @@
 
 namespace dohle::reconcile {
 
-// From 0 on.
+// Returns a random number from 0 to `bound` - 1.
 inline int Below(std::mt19937_64& random, int bound) {
   return static_cast<int>(random() % static_cast<uint64_t>(std::max(1, bound)));
 }
@@ -45,7 +46,7 @@ inline void RunSeeds(uint64_t quick, uint64_t full, void (*run)(std::mt19937_64&
   }
 }
 
-// Racks go round; 0: there are none.
+// Returns a broker that is assigned round-robin to one of `racks` racks, or to none if `racks` is 0.
 inline BrokerPlace BrokerInRack(int id, int racks) {
   BrokerPlace broker;
   broker.id = NodeId(id);
@@ -53,7 +54,7 @@ inline BrokerPlace BrokerInRack(int id, int racks) {
   return broker;
 }
 
-// What brokers hold, of the partitions' sizes; nothing yet of what is on its way.
+// Sets each broker's bytes to the total size of its replicas, without those that are still being added.
 inline void SumBytes(Topology& topology) {
   for (BrokerPlace& broker : topology.brokers) {
     broker.bytes = 0;
@@ -107,7 +108,7 @@ class TopologyText {
   }
 
  private:
-  using Words = std::map<std::string, std::string>;  // k=v; k alone: k=""
+  using Words = std::map<std::string, std::string>;  // A word without "=" has an empty value.
 
   static std::string Word(std::istringstream& in) {
     std::string word;
@@ -219,7 +220,7 @@ inline std::string PartitionText(const Topology& topology, uint32_t partition) {
   return NameOf(topology, topology.partitions[partition]);
 }
 
-// A line a move, then elections, blocks, and how loads change.
+// Returns one line for each move, followed by the elections, the blocked goals and the changes of the loads.
 inline std::string ToText(const Topology& topology, const BalancePlan& plan) {
   std::string text;
   for (const BalanceMove& move : plan.moves) {
@@ -241,7 +242,7 @@ inline std::string ToText(const Topology& topology, const BalancePlan& plan) {
   return text.empty() ? "nothing\n" : text;
 }
 
-// As it is when the moves have been done, with the preferred leaders in place where they can be.
+// Returns the topology after all moves and elections of `plan` have completed.
 inline Topology Reached(Topology topology, const BalancePlan& plan) {
   const auto use_disk = [&](const Replicas& replicas, int64_t bytes) {
     for (BrokerPlace& broker : topology.brokers) {
