@@ -1,4 +1,4 @@
-# Topics over Kafka's protocol, and how far groups lag behind.
+# Reconciles Topics through the Kafka protocol, and measures their throughput and consumer lag.
 dohle_library(reconcile_topic
   SRCS broker_bytes.cc consumer_lag.cc group_collector.cc topic_actions.cc topic_plan.cc
        topic_brokers.cc topic_config.cc topic_finalizer.cc topic_owners.cc

@@ -23,7 +23,7 @@ struct Labelled {
   std::string_view rest;
 };
 
-// A quoted text from after its first quote; moves `text` behind its last one.
+// Parses a quoted string. `text` must start after the opening quote, and it is advanced past the closing one.
 std::optional<std::string> Unquote(std::string_view& text) {
   std::string value;
   for (size_t i = 0; i < text.size(); ++i) {
@@ -66,7 +66,7 @@ std::optional<Labelled> ReadLabels(std::string_view text) {
 
 std::optional<double> ReadValue(std::string_view text) {
   while (!text.empty() && text.front() == ' ') text.remove_prefix(1);
-  text = text.substr(0, text.find_first_of(" \r"));  // a timestamp may follow
+  text = text.substr(0, text.find_first_of(" \r"));  // A timestamp may follow the value.
   double value = 0;
   if (!absl::SimpleAtod(std::string(text), &value) || !std::isfinite(value) || value < 0) return std::nullopt;
   return value;

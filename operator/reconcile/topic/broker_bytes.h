@@ -1,6 +1,7 @@
-// What a broker's metrics page says of the bytes of each topic, and how fast they flow. Pure.
+// Parses the byte counters of each topic from a broker's metrics page and computes rates from them. These
+// classes do no I/O and are not thread-safe.
 //
-// The page is Prometheus' text format 0.0.4. Series that the operator does not need are ignored.
+// The page is in the Prometheus text format 0.0.4. Series that the operator does not need are ignored.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +16,11 @@
 namespace dohle::reconcile {
 
 struct TopicBytes {
-  double in = 0;   // kafka_server_brokertopicmetrics_bytesin_total{topic="…"}
-  double out = 0;  // kafka_server_brokertopicmetrics_bytesout_total{topic="…"}
+  double in = 0;   // kafka_server_brokertopicmetrics_bytesin_total{topic="..."}.
+  double out = 0;  // kafka_server_brokertopicmetrics_bytesout_total{topic="..."}.
 };
 
+// Further topics on a page are ignored, which bounds the memory use.
 inline constexpr size_t kMostTopicsOfPage = 100'000;
 
 // Maps each group that an older broker coordinates to the topics and partitions whose lag that broker
@@ -27,7 +29,8 @@ using PartialLag = StringMap<std::set<std::pair<std::string, int32_t>>>;
 
 // The other information that the operator takes from a broker's page.
 struct BrokerPageFacts {
-  int64_t start_time_ms = 0;  // When the process started, in milliseconds since the epoch, or 0 if unknown.
+  // The time when the process started, in milliseconds since the epoch, or 0 if unknown.
+  int64_t start_time_ms = 0;
   bool has_complete_lag = false;
   PartialLag partial_lag;  // Stays empty if the broker publishes complete lag.
 };
@@ -35,31 +38,32 @@ struct BrokerPageFacts {
 // Adds the counters in `page` to `topics`, and updates `facts` unless it is null. Ignores malformed lines.
 void ReadTopicBytes(std::string_view page, StringMap<TopicBytes>* topics, BrokerPageFacts* facts = nullptr);
 
-// The same of a page that comes piece by piece.
+// An incremental version of ReadTopicBytes() for a page that arrives in pieces.
 class TopicBytesReader {
  public:
   // `topics` and `facts` must outlive the reader. `facts` may be null.
   explicit TopicBytesReader(StringMap<TopicBytes>* topics, BrokerPageFacts* facts = nullptr)
       : topics_(topics), facts_(facts) {}
   void Take(std::string_view piece);
-  // Nothing more comes.
+  // Parses the last line. Call it after the final piece.
   void End();
 
  private:
   StringMap<TopicBytes>* const topics_;
   BrokerPageFacts* const facts_;
-  std::string line_;  // that isn't whole yet
+  std::string line_;  // The incomplete last line.
 };
 
-// Rates between two looks.
+// Computes the byte rates of each topic from consecutive readings of the brokers.
 class TopicByteRates {
  public:
-  // One broker's totals: its counters start again from nothing when it does.
+  // Records the counters of one broker. A counter that has decreased is assumed to have restarted from zero.
   void Add(const std::string& broker, int64_t time_ms, StringMap<TopicBytes> totals);
-  // Forgets brokers that aren't among these: what one brought that is gone, or has come back under another
-  // name, no longer counts.
+  // Forgets all brokers that are not in `brokers`, so that the last rates of a broker that was removed or has
+  // a new address no longer count.
   void KeepOnly(const std::vector<std::string>& brokers);
-  // Bytes a second, of all brokers together, between the last two looks at each; zero if unknown.
+  // Returns the bytes per second of `topic`, summed over all brokers. Each broker's rate is measured between
+  // its last two readings. An unknown rate counts as zero.
   TopicBytes Of(std::string_view topic) const;
 
  private:

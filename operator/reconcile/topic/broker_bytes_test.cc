@@ -29,7 +29,7 @@ TEST(BrokerBytesTest, ReadsTheTwoCountersAndNothingElse) {
   EXPECT_EQ(totals.at("x\"y").in, 1000);
 }
 
-TEST(BrokerBytesTest, PassesOverWhatItDoesNotUnderstand) {
+TEST(BrokerBytesTest, IgnoresMalformedLines) {
   const std::string name = "kafka_server_brokertopicmetrics_bytesin_total";
   for (const char* rest :
        {"{", "{}", "{} 5", "{topic} 5", "{topic=\"} 5", "{topic=\"a\"", "{topic=\"a\"}", "{topic=\"a\"} x",
@@ -70,7 +70,7 @@ TEST(BrokerBytesTest, ReadsThePartialLagOfAnOlderBroker) {
   EXPECT_TRUE(current.partial_lag.empty());
 }
 
-TEST(TopicByteRatesTest, OfAllBrokersAndAcrossRestarts) {
+TEST(TopicByteRatesTest, SumsBrokersAndHandlesRestarts) {
   TopicByteRates rates;
   EXPECT_EQ(rates.Of("t").in, 0);
   rates.Add("a", 10'000, {{"t", {100, 10}}});

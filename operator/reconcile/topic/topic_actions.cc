@@ -1,4 +1,4 @@
-// What a turn does in Kafka.
+// The part of TopicReconciler that changes topics in Kafka.
 #include <utility>
 
 #include "lib/kafka/client/kafka_status.h"
@@ -11,10 +11,10 @@ namespace dohle::reconcile {
 namespace {
 
 const absl::Duration kRememberRemoved = absl::Minutes(1);
-// A failure that may pass by itself is told when it has come so often.
+// A transient failure is reported only after this many consecutive failures.
 constexpr int kSilentFailures = 3;
 
-// It may pass, and may have been done all the same.
+// Returns true for a transient error, after which the request may or may not have taken effect.
 bool IsUnclear(const Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsCancelled(status) ||
          absl::IsResourceExhausted(status);
@@ -23,7 +23,7 @@ bool IsUnclear(const Status& status) {
 }  // namespace
 
 env::Task<void> TopicReconciler::Act(Turn* turn) {
-  // A step may end leadership or the process: each asks again.
+  // The operator may lose its leadership or shut down during any step, so each step checks again.
   if (MayAct()) co_await Delete(turn);
   if (MayAct()) co_await Create(turn);
   if (MayAct()) co_await Grow(turn);
@@ -70,7 +70,7 @@ env::Task<void> TopicReconciler::Create(Turn* turn) {
     if (results[i].ok()) {
       Complete(item.decision, item.input, turn->world, *results[i]);
     } else if (absl::IsAlreadyExists(results[i].status())) {
-      // Not seen yet: the next turn finds out whose it is.
+      // The topic was not in the observation. The next pass decides whether to adopt it.
       item.decision.status = *item.input.status;
       item.decision.events.clear();
       item.failure = MakeStatus(StatusCode::kAborted, "{}", Message(results[i].status()));
@@ -130,7 +130,7 @@ env::Task<void> TopicReconciler::Reassign(Turn* turn) {
   for (Item* item : items) {
     if (!step.refusal.empty()) TellBlocked(item->decision, item->input, turn->world, step.refusal);
   }
-  // The throttle comes first; until then they are looked at again and again.
+  // Copies must wait for the throttle. The Topics are polled until it is in place.
   const auto& may_copy = turn->inputs.may_copy;
   if (may_copy && !step.copied.empty() && !may_copy(step.copied)) step = WithoutCopies(std::move(step));
   if (cluster_.foreign) {
@@ -145,13 +145,14 @@ env::Task<void> TopicReconciler::Reassign(Turn* turn) {
 }
 
 env::Task<bool> TopicReconciler::Throttle(const Topology& topology, std::set<std::string> copied) {
-  // Those that aren't looked at in this turn may wait for it, too.
+  // Keep recent requests too, because Topics that are not part of this pass may also be waiting for the
+  // throttle.
   copies_.Ask(bootstrap_, copied);
   const TopicThrottle plan = PlanTopicThrottle(topology, copies_.Asked(bootstrap_));
   throttled_ = plan.holds;
   if (plan.changes.changes.empty()) co_return plan.may_copy;
   const Status set = co_await kafka_->cluster_admin.AlterConfigs(ToConfigChanges(plan.changes));
-  // Who may move replicas and not set this copies as fast as it goes.
+  // If the operator may move replicas but may not set a throttle, it copies without one.
   const bool denied = absl::IsPermissionDenied(set);
   throttled_ = !denied && (plan.holds || !set.ok());
   co_return denied || (set.ok() && plan.may_copy);

@@ -32,7 +32,7 @@ class TopicBrokers {
   size_t requests_ = 0;
   int32_t registered_ = 0;
   int32_t desired_ = 0;
-  env::MonotonicTime changed_at_;  // When registered_ or desired_ last changed.
+  env::MonotonicTime changed_at_;  // The time when registered_ or desired_ last changed.
 };
 
 }  // namespace dohle::reconcile

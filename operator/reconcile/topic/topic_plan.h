@@ -72,7 +72,7 @@ struct ObservedTopic {
   bool internal = false;
 };
 
-// The state of the cluster that one reconciliation observed.
+// The state of the cluster that one reconcile pass observed.
 struct TopicWorld {
   KafkaCluster cluster;
   Status reached;  // If this is an error, the cluster did not respond and nothing is known about its topics.
@@ -85,7 +85,7 @@ struct TopicWorld {
   kafka::client::TopicConfigs inherited_config;  // See InheritedRetention().
 };
 
-// What is measured of a topic, for its status.
+// The measurements of a topic that appear in its status.
 struct TopicMeasures {
   int64_t bytes = 0;
   double bytes_in_per_second = 0, bytes_out_per_second = 0, records_in_per_second = 0;
@@ -98,7 +98,7 @@ struct TopicInput {
   // The status and the finalizer as last written. They can be newer than `resource`.
   const api::TopicStatus* status = nullptr;
   bool finalizer = false;
-  int64_t deletion_seen_ms = 0;  // When this process first saw that the Topic is being deleted.
+  int64_t deletion_seen_ms = 0;  // The time when this process first saw that the Topic is being deleted.
   bool namespace_terminating = false;
   TopicOwnership ownership;
   const ObservedTopic* topic = nullptr;                  // Null if the topic does not exist.
@@ -138,6 +138,8 @@ struct TopicDecision {
   bool acts() const { return create || grow || alter || remove; }
 };
 
+// Returns the actions and the status for one Topic. After executing the actions, the caller must pass the
+// decision to Complete() or Fail().
 TopicDecision DecideTopic(const TopicInput& input, const TopicWorld& world);
 
 // Completes the status after the actions of `decision` have succeeded. `created` is the id of a new topic.

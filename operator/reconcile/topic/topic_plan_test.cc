@@ -1,4 +1,4 @@
-// Runs the cases in testdata/topic_plan.txt (see test_plan_cases.h). A scene consists of these lines:
+// Runs the cases in testdata/topic_plan.txt (see test_plan_cases.h). The input of a case has these lines:
 //
 //   topic NAME ...     The resource: partitions=, replicas= (a number or `omitted`), cfg.KEY=VALUE, policy=
 //                      (Delete, Retain or `omitted`), adoption=, generation=, deleted_ago_ms=, finalizer.
@@ -33,7 +33,7 @@ namespace {
 
 constexpr int64_t kNowMs = 1'000'000'000;
 
-// "a b=c" to {a: "", b: "c"}; what has no value among the first is the name, under "".
+// The attributes of one line. The text "a b=c" is parsed as {a: "", b: "c"}.
 using Words = std::map<std::string, std::string>;
 Words Split(std::istringstream& in) {
   Words words;
@@ -58,7 +58,7 @@ api::DeletionPolicy Policy(const std::string& word) {
   return word == "Retain" ? api::DeletionPolicy::kRetain : api::DeletionPolicy::kDelete;
 }
 
-// One case.
+// The parsed input of one case.
 struct Scene {
   TopicResource resource;
   TopicOwnership ownership;
@@ -261,9 +261,9 @@ std::string Play(const PlanCase& one) {
   return Show(decision, scene.resource.status);
 }
 
-TEST(TopicPlanTest, AsInTheFile) { CheckPlanCases(DOHLE_TESTDATA "/topic_plan.txt", &Play); }
+TEST(TopicPlanTest, MatchesGoldenFile) { CheckPlanCases(DOHLE_TESTDATA "/topic_plan.txt", &Play); }
 
-TEST(TopicPlanTest, SmallChangesOfMeasuresAreNoChange) {
+TEST(TopicPlanTest, IgnoresSmallChangesOfMeasurements) {
   api::TopicStatus a, b;
   a.bytes = 1000;
   b.bytes = 1050;

@@ -12,15 +12,16 @@
 namespace dohle::reconcile {
 namespace {
 
-// What one turn does at most: bounds its memory, and lets statuses come while more is to be done.
+// The maximum number of Topics that one pass changes. It bounds the memory use, and it lets statuses appear
+// while a large backlog is being processed.
 constexpr size_t kMostOfTurn = 2000;
-// More Topics than these are looked at in a list of all topics.
+// With more candidates than this, all topics are listed instead of being described by name.
 constexpr size_t kMostNamed = 200;
-// What was written and isn't seen for so long was overwritten by somebody.
+// If a write does not appear in the cache within this time, another client must have overwritten it.
 const absl::Duration kUnseenFor = absl::Minutes(1);
-// How old a copy may be that still shows what is gone.
+// The time for which a stale cache may still contain a deleted Topic.
 const absl::Duration kRememberGone = absl::Minutes(10);
-// Until then a broker may not have heard of what its controller did.
+// The time that brokers may need to learn of a change from the controller.
 const absl::Duration kHeardOf = absl::Milliseconds(500);
 const absl::Duration kSurelyGone = absl::Seconds(5);
 const absl::Duration kWhileUnreachable = absl::Seconds(1);
@@ -81,7 +82,8 @@ env::Task<absl::Duration> TopicReconciler::RunOnce(TopicInputs inputs) {
     if (turn.world.reached.ok()) {
       unreachable_since_.reset();
     } else {
-      throttled_ = throttled_ && !turn.inputs.topics.empty();  // nobody is left to wait for it
+      // Without Topics, stop polling an unreachable cluster just to remove its throttle.
+      throttled_ = throttled_ && !turn.inputs.topics.empty();
       if (!unreachable_since_) unreachable_since_ = Now();
       turn.world.unreachable_for_ms = absl::ToInt64Milliseconds(Now() - *unreachable_since_);
     }
@@ -96,7 +98,7 @@ env::Task<absl::Duration> TopicReconciler::RunOnce(TopicInputs inputs) {
   co_return End(turn);
 }
 
-// Which Topics are to be looked at: those that aren't settled, or all if that is due.
+// Selects the candidates of this pass: the Topics with pending work, or all Topics if a resync is due.
 void TopicReconciler::Begin(Turn& turn) {
   ++turn_;
   Expire(doomed_, Now());
@@ -161,7 +163,8 @@ TopicReconciler::Record& TopicReconciler::RecordOf(const TopicResource& resource
   if (record != nullptr && record->uid == resource.meta.uid) return *record;
   if (record != nullptr) {
     TellRetained(resource.meta.name, *record);
-    doomed_[record->uid] = Now() + kRememberGone;  // a name has one object at a time
+    // Only one object can have this name at a time, so the old one has been deleted.
+    doomed_[record->uid] = Now() + kRememberGone;
   }
   record = std::make_unique<Record>();
   record->uid = resource.meta.uid;
@@ -194,7 +197,7 @@ bool TopicReconciler::IsRetained(const Record& record, const TopicResource& reso
          !status.topic_id.empty();
 }
 
-// Informers rarely go back in time, but they do when they list again from another server.
+// An informer can go back in time when it lists again from another API server.
 bool TopicReconciler::IsOutdated(const Record& record, const TopicResource& resource) const {
   if (resource.meta.generation < record.generation) return true;
   if (record.doomed && !resource.meta.deleting()) return true;
@@ -202,7 +205,7 @@ bool TopicReconciler::IsOutdated(const Record& record, const TopicResource& reso
          Now() - *record.named_at < kUnseenFor;
 }
 
-// What isn't shown may be in a newer copy than this one: it is remembered for a while.
+// A Topic that is missing may only be missing from a stale cache, so its record is kept for a while.
 void TopicReconciler::ForgetVanished(const Turn& turn) {
   for (auto it = records_.begin(); it != records_.end();) {
     Record& record = *it->second;
@@ -238,7 +241,8 @@ void TopicReconciler::UseCluster(const KafkaCluster& cluster) {
   if (kafka_ != nullptr) kafka_->client.Close();
   kafka_.reset();
   unreachable_since_.reset();
-  throttled_ = cluster.foreign;  // an operator before this one may have left one
+  // A previous operator process may have left a throttle behind.
+  throttled_ = cluster.foreign;
   StatusOr<std::vector<env::Endpoint>> servers = kafka::client::ParseBootstrapServers(bootstrap_);
   if (!servers.ok()) return;
   kafka::client::ClusterClientOptions options;
@@ -326,7 +330,7 @@ env::Task<Status> TopicReconciler::LookAtAll(Turn* turn) {
   StringMap<ObservedTopic>& topics = turn->sight.topics;
   topics.reserve(listed->size());
   for (kafka::client::TopicDescription& topic : *listed) {
-    // A broker that hasn't heard of the deletion yet shows what is gone.
+    // A broker that has not learned of a deletion yet still lists the topic.
     if (removed_.contains(topic.id)) continue;
     const ObservedTopic observed = Observe(topic);
     topics.emplace(std::move(topic.name), observed);

@@ -1,14 +1,15 @@
-// Keeps the topics of one Kafka cluster as its Topics ask for, all of them together: one look at the cluster
-// for all, actions in batches, statuses written only where they changed.
+// Reconciles all Topics of one Kafka cluster together. Each pass observes the cluster once, sends its
+// requests in batches, and writes only the statuses that have changed.
 //
 //   TopicReconciler topics(env, executor, api, events, owners, options);
-//   absl::Duration again = co_await topics.RunOnce(std::move(inputs));   // from the controller's loop
+//   absl::Duration again = co_await topics.RunOnce(std::move(inputs));  // Call this in a loop.
 //
-// A turn acts on what it is shown. The Topics that it is shown may be older than what it wrote itself: it
-// remembers that until they catch up, so nothing is done or told twice. What is remembered is lost with the
-// process, and then seen anew.
+// The Topics that are passed in come from an informer's cache and may be older than the reconciler's own
+// writes. The reconciler remembers those writes until the cache has caught up, so that it repeats no action
+// or event. This state is only in memory, and everything is observed again after a restart.
 //
-// Turns don't overlap. On one executor; it outlives its turns.
+// TopicReconciler is not thread-safe. It must be used on one executor, its passes must not overlap, and it
+// must outlive them.
 #pragma once
 
 #include <functional>
@@ -36,73 +37,85 @@ struct TopicReconcilerOptions {
   std::string client_id = "dohle-operator";
   std::string field_manager = "dohle-operator";
   absl::Duration request_timeout = absl::Seconds(30);
-  // How often all topics are looked at though nothing changed here, while there are few (look_interval.h).
+  // The minimum interval between full resyncs. It grows with the number of Topics (see look_interval.h).
   absl::Duration resync_interval = absl::Seconds(10);
-  // Of how many the configuration and what was measured are looked at in that time, in rotation.
+  // The number of Topics whose configuration and measurements are refreshed per `resync_interval`, in
+  // rotation.
   size_t slice = 500;
+  // The maximum number of concurrent writes to the API server.
   size_t writes_in_flight = 16;
-  // Asked before acting in Kafka: a process that leads no more acts no more. Empty: always.
+  // Called before each change in Kafka, so that an operator that has lost its leadership stops acting. If it
+  // is not set, acting is always allowed.
   std::function<bool()> may_act;
 };
 
+// The input of one reconcile pass. All callbacks are optional.
 struct TopicInputs {
   KafkaCluster cluster;
-  std::vector<TopicRef> topics;  // all that name the cluster; their order is of no meaning
-  size_t of_all = 0;             // how many Topics there are of all clusters
-  std::function<bool(const std::string& ns)> namespace_terminating;                // empty: unknown
-  std::function<std::optional<TopicMeasures>(const std::string& topic)> measures;  // empty: none
-  std::function<std::optional<TopicScaling>(const std::string& topic)> scaling;    // likewise
-  // Whether replicas of all these may be copied now; asked again until they may. Empty: always.
+  std::vector<TopicRef> topics;  // All Topics that refer to the cluster, in any order.
+  size_t of_all = 0;             // The number of Topics in all clusters together.
+  // Returns true if the namespace is being deleted.
+  std::function<bool(const std::string& ns)> namespace_terminating;
+  // Returns the measurements of a topic, if there are any.
+  std::function<std::optional<TopicMeasures>(const std::string& topic)> measures;
+  // Returns the autoscaler's decision for a topic, if there is one.
+  std::function<std::optional<TopicScaling>(const std::string& topic)> scaling;
+  // Returns true if the replicas of all these topics may be copied now. It is called in each pass until it
+  // agrees. If it is not set, copying is always allowed.
   std::function<bool(const std::set<std::string>& topics)> may_copy;
 };
 
 class TopicReconciler {
  public:
-  // All outlive it.
+  // All objects that are passed by reference must outlive the reconciler.
   TopicReconciler(env::Env& env, env::Executor& executor, k8s::Client& api, EventSink& events,
                   TopicOwners& owners, TopicReconcilerOptions options);
   ~TopicReconciler();
 
-  // One turn. Returns after how long the next is due though nothing changes.
+  // Runs one reconcile pass. Returns the time after which the next pass is due even if nothing changes.
   env::Task<absl::Duration> RunOnce(TopicInputs inputs);
-  // A turn under way ends soon; no further one may begin.
+  // Makes a pass in progress end soon. The caller must not start another pass afterwards.
   void Close();
 
-  // To ask more of the cluster; null while it isn't ready. Who holds it goes on with it when the cluster
-  // comes back under another address, and is told then that it is closed.
+  // Returns the admin client of the cluster, or null if the cluster has not been ready yet. If the address of
+  // the cluster changes, a client that was returned earlier stays valid, but it is closed and its requests
+  // fail.
   std::shared_ptr<kafka::client::Admin> admin() const {
     return kafka_ == nullptr ? nullptr : std::shared_ptr<kafka::client::Admin>(kafka_, &kafka_->admin);
   }
-  // Nothing is remembered: another one would do as well.
+  // Returns true if the reconciler has no state left, so that it can be destroyed and recreated later.
   bool idle() const { return records_.empty() && doomed_.empty() && !throttled_; }
-  // What was seen of all topics last; empty before.
+  // Returns all Kafka topics as of the last full resync. The map is empty before the first one.
   const StringMap<ObservedTopic>& topics() const { return topics_; }
 
  private:
-  // What is remembered of a Topic.
+  // The state that is kept for one Topic between passes.
   struct Record {
     std::string uid;
-    bool settled = false;  // nothing to do until it changes
+    bool settled = false;  // True if there is nothing to do until the Topic changes.
     int64_t generation = 0;
     bool creation_unclear = false;
-    bool doomed = false;  // it was seen being deleted: whatever older copies say, it is
+    bool doomed = false;  // True once the Topic was seen being deleted, even if a stale copy disagrees.
     int64_t deletion_seen_ms = 0;
-    bool finished = false;  // its finalizer is off
+    bool finished = false;  // True once the finalizer of the deleted Topic has been removed.
+    // True once the events about its deletion have been recorded.
     bool end_told = false;
-    std::optional<bool> finalizer;             // as written, until it is seen
-    std::unique_ptr<api::TopicStatus> status;  // as decided, until it is seen
-    bool unwritten = false;                    // `status` isn't stored yet
+    // Whether the finalizer is present, as last written. It is kept until the cache shows the write.
+    std::optional<bool> finalizer;
+    // The status as last decided. It is kept until the cache shows it.
+    std::unique_ptr<api::TopicStatus> status;
+    bool unwritten = false;  // True if writing `status` has failed.
     int failures = 0;
     env::MonotonicTime retry_at;
     env::MonotonicTime written_at;
-    std::optional<env::MonotonicTime> acted_at;  // in Kafka
-    bool retained = false;                       // its topic stays when it goes
-    // When its status was last known to name a topic. A copy that names none soon after is an older one.
+    std::optional<env::MonotonicTime> acted_at;  // The time when the topic was last changed in Kafka.
+    bool retained = false;                       // True if deleting the Topic would retain the Kafka topic.
+    // The time when the status last had a topic ID. A copy without one that appears soon afterwards is stale.
     std::optional<env::MonotonicTime> named_at;
     uint64_t seen_in_turn = 0;
     std::optional<env::MonotonicTime> vanished_at;
   };
-  // A Topic that this turn looks at.
+  // A Topic that this pass examines.
   struct Candidate {
     const TopicRef* resource = nullptr;
     Record* record = nullptr;
@@ -113,30 +126,31 @@ class TopicReconciler {
     bool owns_topic() const { return ownership && !ownership->other_owner; }
   };
   using Candidates = std::vector<Candidate>;
-  // One that there is something to do for.
+  // A Topic that needs an action or a write in this pass.
   struct Item {
     TopicRef resource;
     Record* record = nullptr;
     TopicInput input;
     TopicDecision decision;
-    Status failure;  // of what was done for it first
+    Status failure;  // The error of a failed action or write, or OK.
   };
   using Items = std::vector<Item>;
-  // What Kafka says in this turn.
+  // The state of the Kafka cluster that this pass observed.
   struct Sight {
     kafka::client::ClusterDescription cluster;
     StringMap<ObservedTopic> topics;
-    StringSet unknown;  // no answer about these
+    StringSet unknown;  // The topics that could not be described.
     StringMap<kafka::client::TopicConfigs> configs;
-    Topology topology;  // for what is said of replication
+    Topology topology;  // It is only fetched if replication factors or throttles need attention.
     StringMap<ReplicationSight> replication;
   };
+  // The state of one reconcile pass.
   struct Turn {
     TopicInputs inputs;
-    bool whole = false;  // all Topics are looked at
+    bool whole = false;  // True for a full resync of all Topics.
     absl::Duration resync_interval;
-    size_t slice = 0;   // of options_.slice, for as long as it is until the next
-    bool more = false;  // not all that there was to do was begun
+    size_t slice = 0;   // options_.slice, scaled to `resync_interval`.
+    bool more = false;  // True if some work was left for the next pass.
     bool listed = false;
     Candidates candidates;
     Sight sight;
@@ -162,10 +176,11 @@ class TopicReconciler {
   bool NeedsBrokerConfig(const Turn& turn) const;
   // Determines which candidates manage their topics.
   void ResolveOwners(Turn& turn);
-  // Where all replicas are, if some topic hasn't as many as asked for, or a throttle is to be looked after.
+  // Fetches the placement of all replicas if some topic differs from its desired replication factor, or if a
+  // throttle may need to be removed.
   env::Task<Status> LookAtReplication(Turn* turn);
   void Decide(Turn& turn);
-  // False: it must wait for a turn that knows more.
+  // Returns false if some input is missing, in which case the Topic must wait for a later pass.
   bool FillInput(const Turn& turn, const Candidate& candidate, TopicInput& input) const;
 
   env::Task<void> Act(Turn* turn);
@@ -174,8 +189,8 @@ class TopicReconciler {
   env::Task<void> Grow(Turn* turn);
   env::Task<void> Alter(Turn* turn);
   env::Task<void> Reassign(Turn* turn);
-  // On a cluster that the operator doesn't run: whether these topics may be copied now. `topology` outlives
-  // it.
+  // Updates the throttle of an external cluster. Returns true if the topics in `copied` may be copied now.
+  // `topology` must outlive the returned task.
   env::Task<bool> Throttle(const Topology& topology, std::set<std::string> copied);
   void Failed(Item& item, const TopicWorld& world, const Status& why);
   void Tell(const Item& item);
@@ -198,18 +213,20 @@ class TopicReconciler {
   EventSink& events_;
   TopicOwners& owners_;
   const TopicReconcilerOptions options_;
-  std::string bootstrap_;  // of kafka_
+  std::string bootstrap_;  // The address that kafka_ is connected to.
   std::shared_ptr<KafkaClient> kafka_;
   absl::flat_hash_map<k8s::ObjectName, std::unique_ptr<Record>> records_;
-  absl::flat_hash_map<std::string, env::MonotonicTime> doomed_;  // uids that are gone, until forgotten
-  absl::flat_hash_map<TopicId, env::MonotonicTime> removed_;     // topics that were deleted here, likewise
+  // The UIDs of deleted Topics, each with the time at which its entry expires.
+  absl::flat_hash_map<std::string, env::MonotonicTime> doomed_;
+  // The Kafka topics that this reconciler has deleted, each with the time at which its entry expires.
+  absl::flat_hash_map<TopicId, env::MonotonicTime> removed_;
   StringMap<ObservedTopic> topics_;
   KafkaCluster cluster_;
   TopicBrokers brokers_;
   std::optional<env::MonotonicTime> unreachable_since_;
   env::MonotonicTime next_resync_;
-  bool throttled_ = false;  // the cluster has a throttle that was set here, or may have
-  CopyPermits copies_;      // what is about to be copied on a cluster that the operator doesn't run
+  bool throttled_ = false;  // True if the cluster may have a throttle that the operator has set.
+  CopyPermits copies_;      // The topics that are about to be copied on an external cluster.
   size_t slice_begin_ = 0;
   uint64_t turn_ = 0;
   bool closed_ = false;

@@ -57,7 +57,7 @@ struct ReplicationRequest {
   bool reduction_requested = false;  // The user lowered spec.replicas, so surplus replicas may be dropped.
   int32_t desired_brokers = 0;       // The Cluster's spec.brokers, or 0 for a cluster that others run.
   bool brokers_arriving = false;     // More brokers are expected to register within seconds.
-  int64_t elapsed_ms = 0;            // How long the current change has been running.
+  int64_t elapsed_ms = 0;            // The time for which the current change has been running.
 };
 
 struct ReplicationVerdict {

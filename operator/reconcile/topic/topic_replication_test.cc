@@ -21,7 +21,7 @@ std::string Plan(const std::string& scene, const StringMap<int32_t>& factors, bo
   return text + step.refusal;
 }
 
-TEST(TopicReplicationTest, WithoutAThrottleNothingIsBegunThatCopies) {
+TEST(TopicReplicationTest, StartsNoCopiesWithoutThrottle) {
   constexpr char kTwo[] =
       "broker 0\nbroker 1\ntopic more\nmore-0 0 bytes=1G\ntopic less\nless-0 0,1 bytes=1G\n";
   const ReplicationStep step = PlanReplication(TopologyText(kTwo).topology, {{"more", {2}}, {"less", {1}}});
@@ -41,7 +41,7 @@ TEST(TopicReplicationTest, GrowsIntoOtherRacksAndLeavesOtherTopicsAlone) {
   EXPECT_EQ(Plan(kThree, {{"t", 1}}), "");
 }
 
-TEST(TopicReplicationTest, WhatCantBeHadIsSaid) {
+TEST(TopicReplicationTest, ReportsWhyTargetCannotBeMet) {
   EXPECT_EQ(Plan(kThree, {{"t", 4}}),
             "topic t needs 4 replicas, but the cluster has only 3 brokers; add brokers or lower the "
             "replication factor");
@@ -52,7 +52,7 @@ TEST(TopicReplicationTest, WhatCantBeHadIsSaid) {
             "the replication factor of partition t-0 cannot change until a leader is elected");
 }
 
-TEST(TopicReplicationTest, WhatIsUnderWayIsTakenFurtherOrBack) {
+TEST(TopicReplicationTest, ContinuesOrCancelsReassignmentsInProgress) {
   constexpr char kMoving[] =
       "broker 0\nbroker 1\nbroker 2\ntopic t\nt-0 0,1 adding=1 isr=0\nt-1 1,2 isr=1,2\nt-2 2\n";
   EXPECT_EQ(Plan(kMoving, {{"t", 2}}), "t-2 -> 2 0\n");
@@ -62,14 +62,14 @@ TEST(TopicReplicationTest, WhatIsUnderWayIsTakenFurtherOrBack) {
   EXPECT_EQ(t.fewest, 1);
   EXPECT_EQ(t.most, 2);
   EXPECT_EQ(t.Having(2), 1);
-  // A replica that moves from one broker to another is none too many.
+  // A replica that is moving to another broker does not count twice.
   const ReplicationSight moved =
       SeeReplication(
           TopologyText("broker 0\nbroker 1\nbroker 2\ntopic t\nt-0 0,2,1 adding=2 removing=1\n").topology)
           .at("t");
   EXPECT_EQ(moved.fewest, 2);
   EXPECT_EQ(JudgeReplication("t", {.target = {2}}, moved).reason, "");
-  // Nobody wants it any more: what is under way is called off.
+  // A copy that is no longer wanted is cancelled.
   EXPECT_EQ(Plan("broker 0\nbroker 1\ntopic t\nt-0 0,1 adding=1 isr=0\n", {{"t", 1}}), "t-0 ->\n");
 }
 
@@ -92,7 +92,7 @@ TEST(TopicReplicationTest, ProgressShowsTheRemainingBytesAndAnEstimate) {
             "Changing topic t to 3 replicas: 3 of 4 partitions and 3.0 GiB left, about 30 s.");
 }
 
-TEST(TopicReplicationTest, ShrinksToTheLeaderAndThoseInSync) {
+TEST(TopicReplicationTest, KeepsLeaderAndInSyncReplicasWhenShrinking) {
   EXPECT_EQ(
       Plan("broker 0\nbroker 1\nbroker 2\ntopic t\nt-0 0,1,2 isr=1,2 leader=2\nt-1 0,1,2\n", {{"t", 1}}),
       "t-0 -> 2\nt-1 -> 0\n");

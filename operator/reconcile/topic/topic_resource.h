@@ -1,4 +1,5 @@
-// A Topic as the operator keeps it. Thousands of them are kept: only what is looked at stays. Pure.
+// The cached form of a Topic resource. The operator may hold thousands of them, so it keeps only the fields
+// that it uses.
 #pragma once
 
 #include <memory>
@@ -12,18 +13,18 @@
 namespace dohle::reconcile {
 
 struct TopicResource {
-  k8s::ObjectMeta meta;  // without labels and annotations
+  k8s::ObjectMeta meta;  // Labels, annotations and owner references are omitted.
   api::TopicSpec spec;
   api::TopicStatus status;
-  std::string faults;  // what is wrong with the spec, with paths and remedies; "" = nothing
+  std::string faults;  // The validation errors of the spec, with paths and remedies, or "" if it is valid.
 
-  // What Kafka calls it.
+  // Returns the name of the topic in Kafka.
   const std::string& KafkaName() const { return spec.topic_name ? *spec.topic_name : meta.name.name; }
 };
 using TopicRef = std::shared_ptr<const TopicResource>;
 
-// kInvalidArgument if `object` isn't an object of the API at all; what is wrong within its spec is in
-// `faults`.
+// Parses a Topic. Returns kInvalidArgument if `object` is not a Kubernetes object at all. An invalid spec is
+// not an error and is reported in `faults` instead.
 StatusOr<TopicResource> ReadTopicResource(const k8s::Json& object);
 
 }  // namespace dohle::reconcile

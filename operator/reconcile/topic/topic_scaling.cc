@@ -24,12 +24,12 @@ std::optional<api::AutoscalingStatus> ScalingStatus(const api::TopicSpec& spec,
                                                     const std::optional<TopicScaling>& scaling,
                                                     int64_t now_ms) {
   if (!spec.autoscaling) return std::nullopt;
-  // Just after a start nothing is known.
+  // Keep the stored status while nothing is known, as after a restart of the operator.
   if (!scaling || scaling->decision.reason == scaling_reason::kNoData) return stored;
   const autoscaling::PartitionDecision& decision = scaling->decision;
   if (stored) {
     const bool same = stored->reason == decision.reason && stored->wanted == decision.wanted;
-    // After a growth its reason says more than that all is well.
+    // After a growth, its reason is more informative than WithinTargets.
     const bool says_less = decision.reason == scaling_reason::kWithin && IsGrowth(stored->reason) &&
                            stored->wanted == decision.wanted;
     if (same || says_less) return stored;

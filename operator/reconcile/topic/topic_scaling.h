@@ -1,4 +1,4 @@
-// What autoscaling asks of one topic, and how its status tells of it. Pure.
+// Pure functions that turn the autoscaler's decisions for a topic into a partition count and a status.
 #pragma once
 
 #include <cstdint>
@@ -10,25 +10,28 @@
 
 namespace dohle::reconcile {
 
-// The decision that was made last, and how many partitions the decisions before come to.
+// The latest decision of the autoscaler, and the partition count that its decisions have requested so far.
 struct TopicScaling {
-  int32_t partitions = 0;  // that it shall have at least; 0 = as many as there are
+  int32_t partitions = 0;  // The minimum number of partitions, or 0 if no growth is pending.
   autoscaling::PartitionDecision decision;
 };
 
-// How many partitions a topic shall have: what its spec says, or more if the load asks for them.
+// Returns the desired number of partitions. It is the number in the spec, or the autoscaler's request if that
+// is larger, limited to maxPartitions.
 int32_t PartitionsAskedFor(const api::TopicSpec& spec, const std::optional<TopicScaling>& scaling);
 
-// `stored` brought up to date; nothing if `spec` has no autoscaling. What led to a growth is told until
-// something else holds, figures are those of the time when it became so.
+// Returns the updated status.autoscaling, or nullopt if `spec` has no autoscaling. The reason for a growth
+// stays in the status until a different decision replaces it. The figures in the message are not refreshed
+// while the decision stays the same.
 std::optional<api::AutoscalingStatus> ScalingStatus(const api::TopicSpec& spec,
                                                     const std::optional<api::AutoscalingStatus>& stored,
                                                     const std::optional<TopicScaling>& scaling,
                                                     int64_t now_ms);
 
-// More partitions are called for, or would be; something forbids them.
+// Returns true if the load or the lag is too high, but the topic cannot or should not grow.
 bool IsHeldUp(const api::AutoscalingStatus& status);
 
+// Returns true if both statuses describe the same decision. Messages and times are ignored.
 bool SameScaling(const std::optional<api::AutoscalingStatus>& a,
                  const std::optional<api::AutoscalingStatus>& b);
 

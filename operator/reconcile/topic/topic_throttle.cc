@@ -21,7 +21,8 @@ AlterConfigs::Change Default(const char* key, std::optional<int64_t> rate) {
   return change;
 }
 
-// Those that are about to be copied, and those that are, as far as the operator throttles them.
+// Returns the topics that are about to be copied, plus those that are being copied under the operator's
+// throttle.
 std::set<std::string> Throttled(const Topology& topology, std::set<std::string> copied) {
   if (!topology.throttled_topics) return copied;
   for (const std::string& topic : CopiedTopics(topology)) {

@@ -1,9 +1,11 @@
-// The throttle (KIP-73) for what is copied on Kafka clusters that the operator doesn't run, as Topics there
-// get other numbers of replicas: the rate as the default of all brokers, then `*` on the topics, then the
-// copies; taken back in the opposite order. Pure; level-based, so that whoever comes next goes on with it.
+// Plans the replication throttle (KIP-73) for replication factor changes on external Kafka clusters. The
+// operator first sets the rate as the default of all brokers, then sets the throttled replicas of the topics
+// to `*`, and then starts the copies. It removes the throttle in the opposite order. The functions are pure
+// and derive all progress from the observed state, so a restarted operator continues correctly.
 //
-// The operator has no place there to note what it has set. The rates say it themselves: the followers' is one
-// byte more than the leaders'. Any others are somebody else's: they stay, and copying goes by them.
+// An external cluster offers no place to record which settings belong to the operator. It therefore marks its
+// throttle by making the follower rate one byte per second higher than the leader rate. Any other rates were
+// set by another tool. They are left unchanged, and the operator then adds no throttle of its own.
 #pragma once
 
 #include <cstdint>
@@ -16,19 +18,20 @@
 
 namespace dohle::reconcile {
 
-// What a broker sends, and gets: two fifths of a gigabit a second, as nothing is known of its network.
+// The rate in bytes per second for each broker and direction. The network is unknown, so this is 40% of 1
+// Gbit/s.
 inline constexpr int64_t kTopicThrottle = 50'000'000;
 
-// By the dynamic defaults of all brokers.
+// Returns true if the cluster-wide dynamic broker configuration `defaults` contains the operator's throttle.
 bool IsTopicThrottle(const std::map<std::string, std::string>& defaults);
 
 struct TopicThrottle {
-  AlterConfigs changes;   // to be made now
-  bool may_copy = false;  // what is about to be copied may be, once they are made
-  bool holds = false;     // then there is one of the operator's, to be looked after
+  AlterConfigs changes;   // The configuration changes to apply now.
+  bool may_copy = false;  // True if the copies may start after `changes` have been applied.
+  bool holds = false;     // True if the operator's throttle exists afterwards and must be removed later.
 };
 
-// `copied`: topics of which replicas are about to be copied.
+// Returns the next step. `copied` has the topics whose replicas are about to be copied.
 TopicThrottle PlanTopicThrottle(const Topology& topology, const std::set<std::string>& copied);
 
 }  // namespace dohle::reconcile

@@ -15,7 +15,7 @@ constexpr char kIdle[] = "broker 0\nbroker 1\ntopic t\nt-0 0 bytes=1G\ntopic u\n
 constexpr char kCopying[] =
     "broker 0\nbroker 1\ntopic t\nt-0 0,1 adding=1 isr=0 bytes=1G\ntopic u\nu-0 0 bytes=1G\n";
 
-// "default KEY=VALUE" and "TOPIC KEY=VALUE" of what is changed, then what holds.
+// Returns one line for each change ("default KEY=VALUE" or "TOPIC KEY=VALUE"), followed by the plan's flags.
 std::string Plan(const char* scene, Values defaults, Values throttled, const std::set<std::string>& copied) {
   Topology topology = TopologyText(scene).topology;
   topology.broker_defaults = std::move(defaults);
@@ -29,7 +29,7 @@ std::string Plan(const char* scene, Values defaults, Values throttled, const std
   return text + fmt::format("{}{}", plan.may_copy ? "copy" : "wait", plan.holds ? ", throttled" : "");
 }
 
-TEST(TopicThrottleTest, ComesBeforeTheFirstCopyAndGoesAfterTheLast) {
+TEST(TopicThrottleTest, IsSetBeforeFirstCopyAndRemovedAfterLast) {
   EXPECT_EQ(Plan(kIdle, {}, {}, {"t"}),
             "default leader.replication.throttled.rate=50000000\n"
             "default follower.replication.throttled.rate=50000001\nwait, throttled");
@@ -55,7 +55,7 @@ TEST(TopicThrottleTest, WhatOthersSetStays) {
   EXPECT_EQ(Plan(kCopying, {}, {}, {}), "copy") << "what others copy is theirs to throttle";
 }
 
-TEST(TopicThrottleTest, WhereNobodyTellsWhatIsSetNothingIsChanged) {
+TEST(TopicThrottleTest, ChangesNothingWhileConfigIsUnknown) {
   Topology topology = TopologyText(kIdle).topology;
   TopicThrottle plan = PlanTopicThrottle(topology, {"t"});
   EXPECT_TRUE(plan.may_copy && plan.changes.changes.empty());

@@ -24,7 +24,7 @@ inline constexpr int64_t kThroughputWindowMs = 15'000;
 // The counters from the metrics page of one broker.
 struct BrokerCounters {
   std::string address;
-  int64_t start_time_ms = 0;  // When the broker's process started, or 0 if that is unknown.
+  int64_t start_time_ms = 0;  // The time when the broker's process started, or 0 if that is unknown.
   StringMap<TopicBytes> topics;
 };
 

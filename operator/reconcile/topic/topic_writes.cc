@@ -1,4 +1,4 @@
-// What a turn writes to the API server.
+// The part of TopicReconciler that writes finalizers and statuses to the API server.
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -20,7 +20,8 @@ env::Task<void> TopicReconciler::AddFinalizers(Turn* turn) {
 env::Task<void> TopicReconciler::AddFinalizer(Item* item) {
   Status set = co_await SetFinalizer(item, true);
   if (set.ok()) co_return;
-  // Without it nothing is done: who deletes the Topic meanwhile must find it deleted for good.
+  // Do nothing in Kafka without the finalizer. Otherwise a Topic that is deleted now would leave its topic
+  // behind.
   item->failure = set;
   item->decision.status = *item->input.status;
   item->decision.events.clear();
@@ -33,7 +34,8 @@ env::Task<Status> TopicReconciler::SetFinalizer(Item* item, bool present) {
   StatusOr<k8s::Json> patched =
       co_await api_.MergePatch(k8s::kTopics, std::move(name), std::move(patch), k8s::Subresource::kNone);
   const bool gone = absl::IsNotFound(patched.status());
-  if (gone) item->record->doomed = true;  // what still shows it is an older copy
+  // Any cached copy that still shows the Topic is stale.
+  if (gone) item->record->doomed = true;
   if (!patched.ok() && !(gone && !present)) co_return patched.status();
   item->record->finalizer = present;
   item->record->written_at = Now();
@@ -56,12 +58,12 @@ env::Task<void> TopicReconciler::WriteOne(Item* item) {
       item->failure = set;
     } else if (deleting) {
       item->failure = OkStatus();
-      co_return;  // that was the last of it
+      co_return;  // The Topic is gone, so there is no status to write.
     }
   }
   const api::TopicStatus& stored = record.unwritten ? item->resource->status : *item->input.status;
   if (SameStatus(item->decision.status, stored)) {
-    // What couldn't be written isn't so any more.
+    // The status whose write failed is obsolete now.
     if (std::exchange(record.unwritten, false)) record.status.reset();
     co_return;
   }
@@ -69,7 +71,7 @@ env::Task<void> TopicReconciler::WriteOne(Item* item) {
   const bool gone = absl::IsNotFound(written);
   if (gone) record.doomed = true;
   if (!written.ok() && !gone) item->failure = written;
-  // Remembered whether it is stored or not: what was told isn't told again.
+  // Remember the status even if the write failed, so that its events are not recorded again.
   record.unwritten = !written.ok() && !gone;
   record.written_at = Now();
   record.status = std::make_unique<api::TopicStatus>(std::move(item->decision.status));
