@@ -22,7 +22,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// FNV-1a: an id to be typed, no secret.
+// Hashes `text` with FNV-1a. The ID only has to be short enough to type, and it is not a secret.
 std::string Digest(std::string_view text) {
   uint64_t hash = 14695981039346656037U;
   for (const char c : text) {
@@ -47,7 +47,7 @@ std::string PlanId(const ClusterResource& cluster, const Topology& topology, con
 
 int64_t Quantity(const std::string& text) { return api::ParseQuantity(text).value_or(0); }
 
-// Of what a wave begins, what empties brokers, or the rest.
+// Returns the moves of `wave` that drain brokers if `empties` is true, and all other moves otherwise.
 ReassignPartitions MovesOf(const BalancePlan& plan, const BalanceWave& wave, bool empties) {
   ReassignPartitions moves;
   for (size_t i = 0; i < wave.begun.size(); ++i) {
@@ -75,7 +75,8 @@ class Steps {
     }
   }
 
-  // What is begun of the plan, and what waits; `id`: of the plan that was approved, or "".
+  // Adds the step that starts the next wave, or one that explains why it waits. `id` is the approved plan, or
+  // "".
   void Go(const BalancePlan& plan, const BalanceWave& wave, const std::string& id) {
     std::string reason = BalanceSummary(plan);
     if (!id.empty()) reason += fmt::format("; plan {} is approved", id);
@@ -98,7 +99,7 @@ class Steps {
         wave.elect);
   }
 
-  // Nothing is left to begin, something is still being copied.
+  // Adds the step that is shown while all moves have started and some are still copying.
   void Await(const BalanceWave& wave) {
     PlannedStep& step = Add("ReassignPartitions", "all planned moves have started", std::nullopt);
     step.shown.blocked_by = fmt::format("the brokers are still copying {} with a total size of {}",
@@ -107,7 +108,7 @@ class Steps {
     step.awaited = true;
   }
 
-  // `left`: replicas on brokers that are to be emptied.
+  // `left` is the number of replicas that remain on the drained brokers.
   void Drain(const BalancePlan& plan, const BalanceWave& wave, const std::vector<NodeId>& drained,
              int64_t left) {
     std::vector<int32_t> ids;
@@ -184,11 +185,11 @@ bool MovesForLoad(const BalancePlan& plan) {
   });
 }
 
-// A plan, and what of it waits for approval.
+// The plan that may run now, and the plan that still needs approval.
 struct Approved {
   BalancePlan plan;
-  std::string id;                   // of the plan that was approved, or ""
-  std::optional<BalancePlan> asks;  // with what isn't
+  std::string id;                   // The ID of the approved plan, or "".
+  std::optional<BalancePlan> asks;  // The full plan, if its moves for load are not approved yet.
 };
 
 Approved Approve(const ClusterResource& cluster, const Topology& topology, BalanceGoals goals,
@@ -221,7 +222,7 @@ Approved Approve(const ClusterResource& cluster, const Topology& topology, Balan
 int64_t WantedThrottle(const api::Balance& spec, const ThrottleSight& throttle) {
   if (spec.throttle == api::kNoThrottle || throttle.others) return 0;
   ThrottleGoals goals;
-  goals.bytes_per_second = Quantity(spec.throttle);  // 0 if it is kAutoThrottle
+  goals.bytes_per_second = Quantity(spec.throttle);  // It is 0 for kAutoThrottle.
   goals.broker_bytes_per_second = Quantity(spec.network_bytes_per_second);
   goals.busiest_bytes_per_second = throttle.busiest_broker;
   goals.copied_bytes_per_second = throttle.to_keep_up;
@@ -229,8 +230,8 @@ int64_t WantedThrottle(const api::Balance& spec, const ThrottleSight& throttle) 
   return ThrottleRate(goals);
 }
 
-// The throttle comes before what copies anything. Nor does the rest of the wave begin without that: a broker
-// would get its share of empty partitions alone, and the next plan would find that it has enough.
+// Postpones a wave that copies data until the throttle is set. The moves of empty partitions wait too.
+// Otherwise a new broker would be filled with empty partitions, and the next plan would consider it balanced.
 void Hold(const BalancePlan& plan, BalanceWave& wave) {
   const bool copies = std::any_of(wave.begun.begin(), wave.begun.end(),
                                   [&](size_t move) { return plan.moves[move].bytes > 0; });
@@ -243,7 +244,7 @@ void Hold(const BalancePlan& plan, BalanceWave& wave) {
 }
 
 bool IsThrottled(const Topology& topology) {
-  if (!topology.throttled_topics) return true;  // for all that is known
+  if (!topology.throttled_topics) return true;  // Assume the worst while the state is unknown.
   return std::any_of(topology.throttled_topics->begin(), topology.throttled_topics->end(),
                      [](const auto& topic) { return topic.second == "*"; });
 }
@@ -302,7 +303,8 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   if (copies) {
     planned.throttle = rate;
   } else if (throttle.ours > 0 && IsThrottled(topology)) {
-    planned.throttle = throttle.ours;  // topics first: by the brokers' it is known that theirs is ours
+    // Remove the topics' throttles first, because only the brokers' rate shows that the operator set them.
+    planned.throttle = throttle.ours;
   }
   Steps steps(cluster);
   if (throttle.ours > 0) {

@@ -1,13 +1,12 @@
-// The steps by which a Cluster's replicas get to where they shall be: what of a balance plan is begun now,
-// what waits and for what, the throttle. Pure; level-based, as all of it is planned anew each turn.
+// Turns a balance plan into the steps of a Cluster: the moves that start now, the moves that wait, and the
+// replication throttle. The functions are pure, and everything is planned again in each reconcile pass.
 //
-// spec.balance.mode is about loads only: what has to be moved for another reason goes without approval. A
-// plan to approve is known by an id that tells its occasion: brokers with their racks, tolerance, and the
-// plan finished before it. So it doesn't change as sizes and traffic do, and an approval is good until the
-// plan is finished or a broker comes or goes.
+// spec.balance.mode only governs moves that even out load. Moves for any other reason need no approval. The
+// ID of a plan that needs approval is derived from the brokers and their racks, the tolerance, and the
+// previously finished plan. It does not depend on sizes or traffic, so an approval stays valid until the plan
+// has finished or a broker is added or removed.
 //
-// Nobody waits for replicas to be moved, but for those of brokers that are taken away: these hold the Cluster
-// up until it is done (PlannedStep::background).
+// Moves are background steps (PlannedStep::background), except for those that drain a broker.
 #pragma once
 
 #include <map>
@@ -26,38 +25,44 @@
 
 namespace dohle::reconcile {
 
-// What the brokers' dynamic defaults say of the throttle, and who said it; bytes a second.
+// The observed state of the replication throttle. All rates are in bytes per second.
 struct ThrottleSight {
-  int64_t ours = 0;  // 0: the operator has set none, or nobody tells
+  int64_t ours = 0;  // The throttle that the operator has set, or 0 if there is none or it is unknown.
+  // True if another tool has set a throttle.
   bool others = false;
-  double busiest_broker = 0;         // what clients bring it (BusiestBroker); 0: nothing, or unknown
-  double to_keep_up = 0;             // what clients add to copies meanwhile (BusiestCopier); likewise
-  std::set<std::string> awaited_by;  // topics whose replicas others are about to copy (copy_permits.h)
+  double busiest_broker = 0;  // The result of BusiestBroker(), or 0 if it is unknown.
+  double to_keep_up = 0;      // The result of BusiestCopier(), or 0 if it is unknown.
+  // The topics that the topic reconciler wants to copy once they are throttled (see copy_permits.h).
+  std::set<std::string> awaited_by;
 };
 
-// By what brokers have by default now, and what is remembered of what the operator set: that may have been
-// taken back already.
+// Determines whether the operator or another tool has set the current throttle. `defaults` is the
+// cluster-wide dynamic broker configuration. `remembered` is the operator's record of its own settings, which
+// may still list a throttle that has already been removed.
 ThrottleSight SeeThrottle(const std::map<std::string, std::string>& defaults,
                           const std::map<std::string, std::string>& remembered);
 
 struct BalanceSteps {
   std::vector<PlannedStep> steps;
-  api::BalanceStatus status;  // for status.balance
-  int64_t throttle = 0;       // what the operator is to set in the brokers' defaults; 0: nothing of its own
-  std::set<std::string> permitted;  // of ThrottleSight::awaited_by: theirs is in place, or none is wanted
+  api::BalanceStatus status;  // The new value of status.balance.
+  int64_t throttle = 0;       // The throttle that the operator should set, or 0 for none.
+  // The topics from ThrottleSight::awaited_by that may be copied now, because their throttle is in place or
+  // none is wanted.
+  std::set<std::string> permitted;
   RemainingMoves remaining;
-  // The value for BalanceGoals::pending in the next turn. It is unset while balancing is interrupted, and the
+  // The value for BalanceGoals::pending in the next pass. It is unset while balancing is interrupted, and the
   // previous value then stays valid.
   std::optional<PendingMoves> pending;
 };
 
-// Brokers that stay hold the replicas; those that leave hold none, once they are closed to new ones. Loads
-// are judged while nobody leaves.
+// Returns the balance goals for `formation`. Brokers that stay hold the replicas. Brokers that leave are
+// drained once they are cordoned or down. Load is balanced only while no broker is being removed.
 BalanceGoals GoalsOf(const Formation& formation, const Topology& topology);
 
-// `goals` says which brokers there shall be and what topics ask; load, tolerance and limits are the spec's.
-// No goals: replicas stay where they are for now, and only the throttle is looked at. `topology` must be
-// whole: without one there is nothing to plan by, and status.balance stays as it is.
+// Plans the balancing steps and the throttle. `goals` supplies the brokers and the replication factors, while
+// the mode, the tolerance and the limits come from the spec. If `goals` is nullopt, no move is started and
+// only the throttle is maintained. `topology` must be a complete observation. Without one, the caller must
+// skip this function and keep status.balance unchanged.
 BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topology,
                          std::optional<BalanceGoals> goals, const ThrottleSight& throttle = {});
 

@@ -24,7 +24,7 @@ class BalanceStepsTest : public testing::Test {
     const api::StringPairs annotations = cluster_.meta.annotations;
     cluster_ = TestCluster(R"({"balance":)" + balance + "}");
     EXPECT_TRUE(cluster_.faults.empty());
-    // Most are about moves, which would wait for it.
+    // Most tests are about moves, which would otherwise wait for the throttle.
     if (balance.find("throttle") == std::string::npos) cluster_.spec.balance.throttle = api::kNoThrottle;
     cluster_.meta.annotations = annotations;
     cluster_.status.balance = status;
@@ -44,7 +44,7 @@ class BalanceStepsTest : public testing::Test {
 
 TEST_F(BalanceStepsTest, NothingToDo) { EXPECT_EQ(Text("broker 0\ntopic a\na-0 0\n"), ""); }
 
-TEST_F(BalanceStepsTest, MovesAreBegunAndTheirEffectIsShown) {
+TEST_F(BalanceStepsTest, StartsMovesAndShowsTheirEffect) {
   const BalanceSteps planned = Plan(kUneven);
   EXPECT_EQ(ToText(planned.steps),
             "ReassignPartitions Cluster/quickstart: the plan reassigns 2 partitions and copies 2.0 GiB to "
@@ -56,7 +56,7 @@ TEST_F(BalanceStepsTest, MovesAreBegunAndTheirEffectIsShown) {
   EXPECT_EQ(action.moves[0].replicas, Replicas{NodeId(1)});
 }
 
-TEST_F(BalanceStepsTest, NoMoreAtOnceThanAsked) {
+TEST_F(BalanceStepsTest, RespectsMaxMovesInFlight) {
   const BalanceSteps planned = Plan(kUneven, R"({"maxMovesInFlight":1})");
   EXPECT_EQ(std::get<ReassignPartitions>(*planned.steps[0].action).moves.size(), 1U);
   const BalanceSteps next = Plan(
@@ -69,21 +69,21 @@ TEST_F(BalanceStepsTest, NoMoreAtOnceThanAsked) {
   EXPECT_TRUE(next.steps[0].awaited);
 }
 
-TEST_F(BalanceStepsTest, WhatIsUnderWayIsAwaited) {
+TEST_F(BalanceStepsTest, WaitsForMovesInProgress) {
   EXPECT_EQ(Text("broker 0\nbroker 1\ntopic a\na-0 1,0 adding=1 removing=0 isr=0 leader=0 bytes=1G\na-1 0 "
                  "bytes=1G\n"),
             "ReassignPartitions Cluster/quickstart: all planned moves have started | blocked: the brokers "
             "are still copying 1 partition with a total size of 1.0 GiB\n");
 }
 
-TEST_F(BalanceStepsTest, OffMovesOnlyWhatHasTo) {
+TEST_F(BalanceStepsTest, OffModeMakesOnlyRequiredMoves) {
   constexpr char kOff[] = R"({"mode":"Off"})";
   EXPECT_EQ(Text(kUneven, kOff), "");
   EXPECT_EQ(Text(std::string(kUneven) + "broker 2\norders-4 2 bytes=1G\ndrain 2\n", kOff),
             "MoveReplicas Broker/2: the operator moves 1 of 1 replica to the remaining brokers\n");
 }
 
-TEST_F(BalanceStepsTest, APlanWaitsForItsApprovalAndOneIsGoodForOnePlan) {
+TEST_F(BalanceStepsTest, EachPlanNeedsItsOwnApproval) {
   constexpr char kApprove[] = R"({"mode":"Approve"})";
   const BalanceSteps asked = Plan(kUneven, kApprove);
   ASSERT_EQ(asked.steps.size(), 1U);
@@ -94,7 +94,7 @@ TEST_F(BalanceStepsTest, APlanWaitsForItsApprovalAndOneIsGoodForOnePlan) {
           id);
   EXPECT_NE(asked.steps[0].shown.reason.find("plan " + id), std::string::npos);
   EXPECT_EQ(asked.steps[0].action, nullptr);
-  // Another is not this one, and sizes don't matter.
+  // The ID of another plan does not approve this one, and partition sizes do not affect the ID.
   cluster_.meta.annotations = {{"dohle.dev/approve", "another"}};
   EXPECT_TRUE(Plan(kUneven, kApprove).steps[0].blocked());
   cluster_.meta.annotations = {{"dohle.dev/approve", id}};
@@ -102,18 +102,18 @@ TEST_F(BalanceStepsTest, APlanWaitsForItsApprovalAndOneIsGoodForOnePlan) {
   ASSERT_EQ(gone.steps.size(), 1U);
   EXPECT_NE(gone.steps[0].action, nullptr);
   EXPECT_FALSE(gone.steps[0].blocked());
-  // It isn't finished because a broker is away.
+  // The plan does not count as finished while a broker is down.
   EXPECT_EQ(Plan("broker 0\nbroker 1 fenced\ntopic orders\norders-0..3 over=0,1\n", kApprove).status.plan,
             id);
   EXPECT_EQ(cluster_.status.balance.finished, "");
-  // When it is finished, the next one needs approval again.
+  // When the plan has finished, the next one needs approval again.
   EXPECT_EQ(Plan("broker 0\nbroker 1\ntopic orders\norders-0..3 over=0,1\n", kApprove).status.finished, id);
   const BalanceSteps next = Plan(kUneven, kApprove);
   EXPECT_NE(next.status.plan, id);
   EXPECT_TRUE(next.steps[0].blocked());
 }
 
-TEST_F(BalanceStepsTest, WhatHasToBeMovedWaitsForNoApproval) {
+TEST_F(BalanceStepsTest, RequiredMovesNeedNoApproval) {
   const BalanceSteps planned =
       Plan(std::string(kUneven) + "broker 2\norders-4 2 bytes=1G\ndrain 2\n", R"({"mode":"Approve"})");
   ASSERT_EQ(planned.steps.size(), 2U);
@@ -121,7 +121,7 @@ TEST_F(BalanceStepsTest, WhatHasToBeMovedWaitsForNoApproval) {
   EXPECT_TRUE(planned.steps[1].blocked());
 }
 
-TEST_F(BalanceStepsTest, WhatBlocksIsTold) {
+TEST_F(BalanceStepsTest, ReportsBlockedGoals) {
   const BalanceSteps drain = Plan("broker 0\nbroker 1\nbroker 2\ntopic a\na-0 0,1,2\ndrain 2\n");
   EXPECT_EQ(
       ToText(drain.steps),
@@ -133,7 +133,7 @@ TEST_F(BalanceStepsTest, WhatBlocksIsTold) {
   for (const PlannedStep& step : racks.steps) EXPECT_TRUE(step.background);
 }
 
-TEST_F(BalanceStepsTest, ABrokerIsEmptiedWhateverElseIsAskedOfReplicas) {
+TEST_F(BalanceStepsTest, DrainsBrokerInEveryMode) {
   constexpr char kDrain[] = "broker 0\nbroker 1\nbroker 2\ntopic a\na-0 2,0 bytes=1G\na-1 0,1\ndrain 2\n";
   for (const char* balance : {"{}", R"({"mode":"Off"})", R"({"mode":"Approve"})"}) {
     const BalanceSteps planned = Plan(kDrain, balance);
@@ -145,7 +145,8 @@ TEST_F(BalanceStepsTest, ABrokerIsEmptiedWhateverElseIsAskedOfReplicas) {
                  "drain 2\n"),
             "MoveReplicas Broker/2: 1 replica must still move to the remaining brokers | blocked: the "
             "replicas are being copied\n");
-  // The disk takes it, though not within the limits; then it doesn't.
+  // In the first case the replica fits, although it exceeds the normal disk limit. In the second it does not
+  // fit.
   const auto full = [](int free) {
     return fmt::format(
         "broker 0 disk=100G free={}G\nbroker 1 disk=100G free=90G\ntopic a\na-0 0 bytes=60G\na-1 1 "
@@ -164,7 +165,7 @@ TEST_F(BalanceStepsTest, ABrokerIsEmptiedWhateverElseIsAskedOfReplicas) {
       "broker has room for a replica of partition a-1; add a broker or enlarge the volumes\n");
 }
 
-TEST_F(BalanceStepsTest, OnOneFullDiskBrokersAreEmptiedAsFarAsItTakesTheCopies) {
+TEST_F(BalanceStepsTest, DrainOnSharedDiskWaitsForFreeSpace) {
   const auto scene = [](int free) {
     return fmt::format(
         "broker 0 disk=100G free={0}G\nbroker 1 disk=100G free={0}G\ntopic a\na-0 0 bytes=1G\na-1 1 "
@@ -223,7 +224,7 @@ TEST_F(BalanceStepsTest, TheThrottleComesFirstAndGoesLast) {
   EXPECT_EQ(ConfigsText(Plan(kDone, kThrottled, set)), "brokers 0\n");
 }
 
-TEST_F(BalanceStepsTest, AThrottleThatIsTakenBackIsntSetAgain) {
+TEST_F(BalanceStepsTest, DoesNotRestoreRemovedThrottle) {
   const std::map<std::string, std::string> rates = {{kLeaderThrottle, "50000000"},
                                                     {kFollowerThrottle, "50000000"}};
   constexpr char kCalm[] = "broker 0\nbroker 1\ntopic orders\norders-0 0\norders-1 1\n";
@@ -231,20 +232,20 @@ TEST_F(BalanceStepsTest, AThrottleThatIsTakenBackIsntSetAgain) {
   const ThrottleSight set = SeeThrottle(rates, rates);
   EXPECT_EQ(set.ours, 50'000'000);
   EXPECT_EQ(Plan(kCalm, kThrottled, set).throttle, 0);
-  // It is remembered for one more turn, and what topics have isn't told any more.
+  // The operator's record lasts one more pass, while the topics' throttles are no longer fetched.
   throttled_topics_.reset();
   EXPECT_EQ(Plan(kCalm, kThrottled, SeeThrottle({}, rates)).throttle, 0);
   EXPECT_TRUE(SeeThrottle(rates, {}).others);
 }
 
-TEST_F(BalanceStepsTest, WhatOthersMoveIsThrottledToo) {
+TEST_F(BalanceStepsTest, ThrottlesReassignmentsOfOtherTools) {
   EXPECT_EQ(Plan(kMoving, kThrottled).throttle, 50'000'000);
   EXPECT_EQ(Plan(kMoving, R"({"throttle":"Off"})").throttle, 0);
   EXPECT_EQ(Plan(kMoving, R"({"throttle":"Auto"})").throttle, 100'000'000) << "four fifths of 125M";
   EXPECT_EQ(TestCluster("{}").spec.balance.throttle, api::kAutoThrottle) << "who says nothing has one";
 }
 
-TEST_F(BalanceStepsTest, OthersCopyOnceTheirThrottleIsInPlace) {
+TEST_F(BalanceStepsTest, PermitsTopicCopiesOnceThrottleIsSet) {
   constexpr char kCalm[] = "broker 0\nbroker 1\ntopic orders\norders-0 0\norders-1 1\n";
   using Names = std::set<std::string>;
   ThrottleSight sight = {.awaited_by = {"orders", "new"}};
@@ -268,7 +269,7 @@ TEST_F(BalanceStepsTest, OthersCopyOnceTheirThrottleIsInPlace) {
   EXPECT_EQ(Plan(kCalm, kThrottled, sight).permitted, sight.awaited_by);
 }
 
-TEST_F(BalanceStepsTest, WhatALostDiskHeldIsThrottledUntilAllIsInSync) {
+TEST_F(BalanceStepsTest, ThrottlesRecoveryOfLostDiskUntilInSync) {
   TopologyText text(
       "broker 0\nbroker 1\nbroker 2\ntopic a\na-0 0,1,2 isr=0,1 bytes=1G\na-1 1,0,2 isr=1,0 bytes=1G\ntopic "
       "b\n"
@@ -288,7 +289,7 @@ TEST_F(BalanceStepsTest, WhatALostDiskHeldIsThrottledUntilAllIsInSync) {
   broker.fenced = true;
   EXPECT_EQ(refilled(1), Names()) << "nothing is copied to it";
   broker.fenced = false;
-  // The steps are those of any copy.
+  // The throttle is set in the same steps as for any other copy.
   broker.bytes = 0;
   text.topology.throttled_topics.reset();
   cluster_ = TestCluster(R"({"balance":{"throttle":"50M"}})");
@@ -301,7 +302,7 @@ TEST_F(BalanceStepsTest, WhatALostDiskHeldIsThrottledUntilAllIsInSync) {
   EXPECT_EQ(PlanBalance(cluster_, text.topology, std::nullopt, {.ours = 50'000'000}).throttle, 0);
 }
 
-TEST_F(BalanceStepsTest, WhatTheNetworkHasToSpareIsForCopies) {
+TEST_F(BalanceStepsTest, AutoThrottleUsesSpareNetworkCapacity) {
   constexpr char kAuto[] = R"({"throttle":"Auto"})";
   const auto throttle = [&](double busiest, int64_t set = 0, double to_keep_up = 0) {
     return Plan(kMoving, kAuto, {.ours = set, .busiest_broker = busiest, .to_keep_up = to_keep_up}).throttle;
@@ -310,14 +311,14 @@ TEST_F(BalanceStepsTest, WhatTheNetworkHasToSpareIsForCopies) {
   EXPECT_EQ(throttle(75e6), 40'000'000);
   EXPECT_EQ(throttle(200e6), 40'000'000) << "a network that takes more than it is said to";
   EXPECT_EQ(throttle(120e6, 0, 30e6), 60'000'000) << "a copy that clients outrun is never done";
-  // Loads go up and down all the time.
+  // Small fluctuations of the load do not change the throttle.
   EXPECT_EQ(throttle(68e6, 40'000'000), 40'000'000);
   EXPECT_EQ(throttle(82e6, 40'000'000), 40'000'000);
   EXPECT_EQ(throttle(25e6, 40'000'000), 80'000'000);
   EXPECT_EQ(throttle(100e6, 40'000'000), 20'000'000);
 }
 
-TEST_F(BalanceStepsTest, TheBusiestBrokerIsThatOfClientsAndOfReplicasThatWereThereBefore) {
+TEST_F(BalanceStepsTest, BusiestBrokerExcludesReplicasBeingAdded) {
   TopologyText text("broker 0\nbroker 1\nbroker 2\ntopic a\na-0 0,1,2 adding=2 in=9 out=3\na-1 1,0 in=4\n");
   EXPECT_EQ(BusiestBroker(text.topology), 13) << "Brokers 0 and 1 receive the writes to both partitions.";
   EXPECT_EQ(BusiestCopier(text.topology), 9) << "Broker 2 receives the writes to the hot partition.";
@@ -325,12 +326,12 @@ TEST_F(BalanceStepsTest, TheBusiestBrokerIsThatOfClientsAndOfReplicasThatWereThe
   EXPECT_EQ(BusiestBroker(text.topology), 69) << "Broker 0 sends to consumers and to one existing follower.";
 }
 
-TEST_F(BalanceStepsTest, AThrottleOfOthersIsLeftAlone) {
+TEST_F(BalanceStepsTest, KeepsThrottleOfOtherTools) {
   throttled_topics_ = Topics{{"orders", "*"}};
   EXPECT_EQ(ConfigsText(Plan(kUneven, kThrottled, {.others = true})), "brokers 0\nmove\n");
 }
 
-TEST_F(BalanceStepsTest, AThrottleThatIsntWantedAnyMoreGoesThoughReplicasMove) {
+TEST_F(BalanceStepsTest, RemovesDisabledThrottleDuringMoves) {
   throttled_topics_ = Topics{{"orders", "*"}};
   EXPECT_EQ(ConfigsText(Plan(kMoving, "{}", {.ours = 7})),
             "brokers 7\norders leader.replication.throttled.replicas=unset\n"

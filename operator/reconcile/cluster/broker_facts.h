@@ -1,4 +1,4 @@
-// What a Cluster's status tells of what its brokers say of themselves. Plain data.
+// Summarizes a Topology into the figures that appear in a Cluster's status.
 #pragma once
 
 #include <cstdint>
@@ -11,17 +11,17 @@ namespace dohle::reconcile {
 
 struct BrokerFacts {
   int32_t id = 0;
-  std::string version;  // of its program; "" = unknown
+  std::string version;  // The broker's version, or "" if unknown.
   int64_t leaders = 0, replicas = 0, bytes = 0;
 };
 
 struct ClusterFacts {
   std::string cluster_id;
-  std::vector<BrokerFacts> brokers;  // those that are registered and not fenced
+  std::vector<BrokerFacts> brokers;  // The registered, unfenced brokers.
   int64_t offline_partitions = 0, under_replicated_partitions = 0;
 };
 
-// Pure: counts what there is. Brokers that are fenced aren't in it.
+// Counts the leaders, replicas and bytes of each unfenced broker, and the unhealthy partitions.
 ClusterFacts FactsOf(const Topology& topology);
 
 }  // namespace dohle::reconcile

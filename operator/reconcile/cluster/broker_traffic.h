@@ -24,7 +24,7 @@ using AskTraffic = std::function<env::Task<StatusOr<TrafficPage>>(std::string po
 AskTraffic AskTrafficOver(env::Transport& transport, env::Executor& executor);
 
 // The shortest time between two rounds of reading. It is a little less than kClusterResync, so that every
-// reconcile of a Cluster at rest takes a sample. It grows with the number of partitions (look_interval.h),
+// reconcile of an idle Cluster takes a sample. It grows with the number of partitions (look_interval.h),
 // which bounds the number of bytes that are read per second.
 inline constexpr absl::Duration kTrafficSampleInterval = absl::Seconds(8);
 // The second round may follow sooner, because the throttle has no rates until then.

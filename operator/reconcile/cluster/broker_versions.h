@@ -1,5 +1,7 @@
-// What the brokers of all Clusters run, by their own word: each is asked once for each start of its program,
-// as the answer changes with nothing else. One executor.
+// Caches the versions that the brokers of all Clusters report. A broker is queried once for each start of its
+// process, because its version cannot change in between.
+//
+// BrokerVersions is not thread-safe. It must be used on one executor.
 #pragma once
 
 #include <functional>
@@ -16,23 +18,24 @@
 
 namespace dohle::reconcile {
 
-// The version that the broker at a Pod's address says it runs; "": it is one that doesn't tell. Failures: it
-// may tell later.
+// Queries the version of the broker at a Pod's address. The result is "" if the broker does not report a
+// version. After an error, the query is repeated later.
 using AskVersion = std::function<env::Task<StatusOr<std::string>>(std::string pod_ip)>;
 
-// Over HTTP. Both outlive what is made.
+// Returns an AskVersion that uses HTTP. Both arguments must outlive the result.
 AskVersion AskVersionOver(env::Transport& transport, env::Executor& executor);
 
-// Pure: of an answer to GET /version. What is no version, but might do harm in a status, is taken for none.
+// Extracts the version from a response to GET /version. Returns "" unless the response is a short, printable
+// word, because the value is copied into the status.
 std::string VersionIn(const http::HttpAnswer& answer);
 
 class BrokerVersions {
  public:
-  // Nobody is asked if `ask` is empty.
+  // If `ask` is empty, all versions stay unknown.
   explicit BrokerVersions(AskVersion ask) : ask_(std::move(ask)) {}
 
-  // The versions of a Cluster's brokers, in the order of `pods`; "" = unknown. Asks the ready ones that it
-  // doesn't know yet.
+  // Returns the version of each Pod in `pods`, in the same order, with "" for an unknown version. It queries
+  // the ready Pods whose version is not cached.
   env::Task<std::vector<std::string>> Of(k8s::ObjectName cluster, std::vector<PodState> pods);
   void Forget(const k8s::ObjectName& cluster) { known_.erase(cluster); }
 
@@ -43,7 +46,7 @@ class BrokerVersions {
     std::string version;
   };
   const AskVersion ask_;
-  std::map<k8s::ObjectName, std::map<std::string, Known>> known_;  // by the Pods' names
+  std::map<k8s::ObjectName, std::map<std::string, Known>> known_;  // Keyed by Cluster and then by Pod name.
 };
 
 }  // namespace dohle::reconcile

@@ -50,7 +50,7 @@ class BrokerVersionsTest : public testing::Test {
   BrokerVersions versions_{[this](std::string pod_ip) { return brokers_.AskVersion(std::move(pod_ip)); }};
 };
 
-TEST_F(BrokerVersionsTest, EachStartIsAskedOnce) {
+TEST_F(BrokerVersionsTest, QueriesOncePerProcessStart) {
   EXPECT_THAT(Of({Pod("a", "1"), Pod("b", "2", false), PodState()}), ElementsAre("1.0.0", "", ""));
   EXPECT_THAT(Of({Pod("a", "1"), Pod("b", "2")}), ElementsAre("1.0.0", "1.0.0"));
   EXPECT_THAT(Of({Pod("a", "1", false), Pod("b", "2")}), ElementsAre("1.0.0", "1.0.0"));
@@ -63,16 +63,16 @@ TEST_F(BrokerVersionsTest, EachStartIsAskedOnce) {
   EXPECT_THAT(Of({Pod("a", "1", false, 1)}), ElementsAre(""));
 }
 
-TEST_F(BrokerVersionsTest, OneThatDoesNotAnswerIsAskedAgain) {
+TEST_F(BrokerVersionsTest, RetriesAfterError) {
   brokers_.answer = MakeStatus(StatusCode::kUnavailable, "nobody");
   EXPECT_THAT(Of({Pod("a", "1")}), ElementsAre(""));
-  brokers_.answer = std::string();  // answers, and tells nothing
+  brokers_.answer = std::string();  // The broker responds without a version.
   EXPECT_THAT(Of({Pod("a", "1")}), ElementsAre(""));
   EXPECT_THAT(Of({Pod("a", "1")}), ElementsAre(""));
   EXPECT_EQ(brokers_.asked.size(), 2U);
 }
 
-TEST(VersionInTest, IsALineOfText) {
+TEST(VersionInTest, AcceptsOnlyOneShortLine) {
   EXPECT_EQ(VersionIn({200, "0.1.0\n"}), "0.1.0");
   EXPECT_EQ(VersionIn({200, "0.1.0"}), "0.1.0");
   EXPECT_EQ(VersionIn({404, "not here\n"}), "");

@@ -51,7 +51,8 @@ Claimed ReadClaims(const ClusterResource& cluster, const LiveObjects& live) {
                       claim->meta.Label(resources::kClusterLabel) == cluster.meta.name.name;
     const int32_t id = NodeOfClaim(claim->meta);
     if (!ours || id < 0) continue;
-    // Deleted under a Pod that uses it: it stays, with all that it says, until that Pod goes, too.
+    // Kubernetes keeps a deleted claim while a Pod uses it, so its annotations stay valid until the Pod goes
+    // too.
     const OwnedObject* pod = claim->meta.deleting() ? FindPod(cluster, live, id) : nullptr;
     if (claim->meta.deleting() && (pod == nullptr || pod->meta.deleting())) continue;
     Member& member = resources::IsDedicated(id) ? claimed.controllers[id] : claimed.brokers[id];
@@ -62,7 +63,7 @@ Claimed ReadClaims(const ClusterResource& cluster, const LiveObjects& live) {
     member.removal = std::max(member.removal, removal);
     std::optional<Quorum> quorum = resources::ReadQuorum(claim->meta);
     if (!quorum) continue;
-    // One that is only kept isn't told of changes any more.
+    // The retained claim of a removed node is no longer updated, so this annotation may be stale.
     quorum->dedicated = quorum->dedicated && removal != Removal::kDone;
     Merge(*std::move(quorum), &claimed.quorum);
   }

@@ -1,5 +1,5 @@
-// What a Cluster's claims say of its nodes and its quorum: they are what outlives Pods, the operator and the
-// Cluster itself. Pure.
+// Reads the nodes and the quorum of a Cluster from its PersistentVolumeClaims. The claims are the durable
+// record, because they outlive the Pods, the operator and even the Cluster resource. All functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -15,25 +15,29 @@
 namespace dohle::reconcile {
 
 struct Claimed {
-  // Those whose removal is done, too.
+  // The nodes that have claims, by ID. This includes nodes whose removal is complete.
   std::map<int32_t, resources::Member> brokers, controllers;
-  // As a whole: formed if one says so, brokers aren't controllers if one says so that is in use.
+  // The quorum, merged from all claims, or nullopt if no claim describes one. It is formed if any claim
+  // records that. It has dedicated controllers only if a claim that is still in use records that.
   std::optional<resources::Quorum> quorum;
 };
 
-// Claims that are being deleted count as long as their node has a Pod that isn't.
+// Returns the state that the claims in `live` record. A claim that is being deleted still counts while its
+// node has a Pod that is not being deleted.
 Claimed ReadClaims(const ClusterResource& cluster, const LiveObjects& live);
 
-// Takes the observers out of `quorum` that were last caught up before their node's first volume was made: the
-// leader goes on to tell of an earlier disk for minutes, and one that it took for a voter would never vote.
-// `now_ms`: wall clock.
+// Removes the observers from `quorum` that were last caught up before their node's first claim was created.
+// The quorum leader keeps reporting a node's previous disk for minutes, and if that disk were added as a
+// voter, it would never vote. `now_ms` is the wall-clock time.
 void ForgetEarlierDisks(const ClusterResource& cluster, const LiveObjects& live, int64_t now_ms,
                         QuorumPlace* quorum);
 
-// Whose claim it is, broker or dedicated controller; -1: it doesn't say.
+// Returns the ID of the broker or dedicated controller that owns `claim`, or -1 if its labels name none.
 int32_t NodeOfClaim(const k8s::ObjectMeta& claim);
+// Returns true if node `id` has a Pod, even one that is being deleted.
 bool HasPod(const ClusterResource& cluster, const LiveObjects& live, int32_t id);
-// A Pod of that node that is made while a claim of it goes would wait for that one.
+// Returns true if a claim of node `id` is being deleted. A Pod that was created now would wait for that
+// claim.
 bool ClaimGoes(const ClusterResource& cluster, const LiveObjects& live, int32_t id);
 
 }  // namespace dohle::reconcile

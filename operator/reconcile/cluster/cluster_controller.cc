@@ -10,13 +10,13 @@
 namespace dohle::reconcile {
 namespace {
 
-constexpr int kWorkers = 4;  // Clusters reconciled at the same time
+constexpr int kWorkers = 4;  // The number of Clusters that are reconciled concurrently.
 
 constexpr std::array<const k8s::Resource*, 6> kOwnedKinds = {
     &k8s::kPods,       &k8s::kPersistentVolumeClaims, &k8s::kServices,
     &k8s::kConfigMaps, &k8s::kServiceAccounts,        &k8s::kPodDisruptionBudgets};
 
-// What an index or a queue calls the Cluster of an object.
+// Returns the key of the Cluster that owns `object`, or "" if it has no cluster label.
 std::string ClusterOf(const OwnedObject& object) {
   const std::string_view cluster = object.meta.Label(resources::kClusterLabel);
   return cluster.empty() ? std::string() : fmt::format("{}/{}", object.meta.name.ns, cluster);
@@ -39,7 +39,7 @@ ClusterController::ClusterController(Parts parts)
           "cluster", parts.executor, parts.random,
           [this](k8s::ObjectName name) { return reconciler_.Reconcile(std::move(name)); }, parts.observer) {
   clusters_.AddHandler([this](const auto& before, const auto& after) {
-    // What the operator itself tells in the status is no reason to look again.
+    // Ignore changes of the status, which the operator writes itself.
     if (before != nullptr && after != nullptr && SameWishes(before->meta, after->meta)) return;
     controller_.queue().Add(after != nullptr ? after->meta.name : before->meta.name);
   });

@@ -1,5 +1,7 @@
-// The Clusters' whole machine: informers of Clusters and of what they own, the queue, the reconciler. What
-// happens to any object brings its Cluster into the queue. One executor.
+// The controller for Cluster resources. It combines the informers for Clusters and their owned objects, a
+// work queue and the ClusterReconciler. A change of any owned object enqueues its Cluster.
+//
+// ClusterController is not thread-safe. It must be used on one executor.
 #pragma once
 
 #include <functional>
@@ -21,30 +23,33 @@ class ClusterController {
     env::Executor& executor;
     env::Random& random;
     resources::Options options;
-    std::string ns;  // "" = all
+    std::string ns;  // The namespace to watch, or "" for all namespaces.
     runtime::ReconcileObserver observer;
-    AskVersion ask_version = nullptr;         // none: their versions stay unknown
-    AskTraffic ask_traffic = nullptr;         // likewise
-    CopyPermits* copies = nullptr;            // may be null
-    std::function<bool()> may_act = nullptr;  // does this operator lead? Empty: always
+    AskVersion ask_version = nullptr;  // If it is not set, the brokers' versions stay unknown.
+    AskTraffic ask_traffic = nullptr;  // If it is not set, all partitions count as idle.
+    CopyPermits* copies = nullptr;     // It may be null.
+    // Returns true if this operator is the elected leader. If it is not set, acting is always allowed.
+    std::function<bool()> may_act = nullptr;
   };
-  // What is referred to outlives the controller.
+  // The objects that `parts` refers to must outlive the controller.
   explicit ClusterController(Parts parts);
 
-  // Begins to watch, and to keep copies.
+  // Starts the informers, which run until `stop` is signalled. Nothing is reconciled before Act() is called.
   void Watch(env::StopSignal& stop);
-  // Begins to act; every Cluster is looked at. Once it may lead, and again whenever it leads anew.
+  // Starts to reconcile and enqueues every Cluster. Call it each time that this operator becomes the leader.
   void Act();
-  // Takes nothing more; ends when what is under way has ended. After stop.Stop().
+  // Stops accepting work and completes when all reconcile passes have ended. Call it after signalling the
+  // StopSignal that was passed to Watch().
   env::Task<void> Stop();
 
+  // Returns true once all informers have completed their initial list.
   bool synced() const;
-  // It is looked at soon, though nothing of it has changed.
+  // Enqueues a Cluster even though it has not changed.
   void Wake(const k8s::ObjectName& cluster) { controller_.queue().Add(cluster); }
 
-  // Of the brokers that are ready.
+  // Returns the IP addresses of the Cluster's ready brokers.
   std::vector<std::string> BrokerHosts(const k8s::ObjectName& cluster) const;
-  // Of one that is ready: "host:port" of its inner listener.
+  // Returns the "host:port" of the internal listener of a ready broker, or nullopt if none is ready.
   std::optional<std::string> BrokerAddress(const k8s::ObjectName& cluster) const;
   // Returns the objects that carry the Cluster's label, as the informers last saw them.
   LiveObjects LiveOf(const k8s::ObjectName& cluster) const;

@@ -35,7 +35,7 @@ class ClusterEventFilter {
   bool IsWorthAnEvent(const PlannedStep& step) const;
 
  private:
-  std::set<std::string_view> stages_;  // The kinds of operation that were reported since the last rest.
+  std::set<std::string_view> stages_;  // The kinds of operation reported since the Cluster was last idle.
   int64_t began_ms_ = 0;               // The time at which the first of them began.
   std::string problem_;                // The reason of Degraded that was reported last, or empty.
   std::optional<bool> ready_;          // The last known value of the Ready condition.

@@ -47,7 +47,8 @@ PlannedStep ToStep(const HealStep& heal, const ClusterResource& cluster, int64_t
   return step;
 }
 
-// Of the mount that a log directory lies in (resources::LogDirs): ".../data/log" -> "data".
+// Returns the name of the mount that holds a log directory (resources::LogDirs), such as "data" for
+// ".../data/log".
 std::string MountOf(const std::string& path) {
   const size_t end = path.rfind('/');
   if (end == std::string::npos || end == 0) return "";
@@ -55,7 +56,7 @@ std::string MountOf(const std::string& path) {
   return begin == std::string::npos ? "" : path.substr(begin + 1, end - begin - 1);
 }
 
-// A mount is called as its volume or, without Kubernetes, as its claim.
+// A mount is named after its volume, or after its claim in local mode.
 void ReadOfflineState(const BrokerPlace& place, const std::string& volume, HealClaim* claim) {
   for (const std::string& path : place.failed_directories) {
     const std::string mount = MountOf(path);
@@ -67,7 +68,7 @@ void ReadOfflineState(const BrokerPlace& place, const std::string& volume, HealC
   }
 }
 
-// Of the broker, in the order of the spec. `place` null: it isn't registered.
+// Returns the claims of `broker` in the order of the spec. `place` is null if the broker is not registered.
 std::vector<HealClaim> ClaimsOf(const ClusterResource& cluster, NodeId broker, const LiveObjects& live,
                                 const NodeStates& nodes, const BrokerPlace* place) {
   std::vector<HealClaim> claims;

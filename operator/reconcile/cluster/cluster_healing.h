@@ -1,4 +1,4 @@
-// Between the plan of a Cluster and the plan of its healing (healing/heal_plan.h). Pure.
+// Pure functions that connect the healing planner (healing/heal_plan.h) to the plan of a Cluster.
 #pragma once
 
 #include <cstdint>
@@ -13,15 +13,16 @@
 
 namespace dohle::reconcile {
 
-// The brokers of a Cluster as healing sees them; what HealWatch knows isn't in it yet. `pods` as BrokerPods
-// gives them, of the same `live`. `topology` null if nobody tells; it outlives the sight. `now_ms`: wall
-// clock.
+// Builds the input of the healing planner, without the fields that HealWatch sets. `pods` must be the result
+// of BrokerPods() for the same `live`. `topology` is null if the cluster could not be observed, and otherwise
+// it must outlive the result. `now_ms` is the wall-clock time.
 HealSight HealSightOf(const ClusterResource& cluster, const Formation& formation,
                       const std::vector<PodState>& pods, const LiveObjects& live, const NodeStates& nodes,
                       const Topology* topology, int64_t now_ms);
 
-// Puts what heals before all other steps. A Pod that is deleted for another reason anyway isn't once more. A
-// broker that still serves needs a permit (cluster_roll.h). `now_ms`: wall clock.
+// Inserts the steps of `plan` at the front of `steps`. It skips objects that another step already deletes.
+// Deleting the Pod of a broker that still serves requires a restart permit (see cluster_roll.h). `now_ms` is
+// the wall-clock time.
 void AddHealing(const HealPlan& plan, const ClusterResource& cluster, int64_t now_ms,
                 std::vector<PlannedStep>* steps);
 

@@ -52,7 +52,7 @@ TEST_F(ClusterHealingTest, FailedDirectoriesAreFoundByTheirPaths) {
   EXPECT_FALSE(See(1).claims[0].failed);
   EXPECT_TRUE(See(1).claims[1].failed);
   EXPECT_FALSE(See(2).claims[1].failed);
-  // Without Kubernetes.
+  // In local mode, the path contains the name of the claim.
   topology_.Broker(1).failed_directories = {"/home/me/.dohle/volumes/default/data-quickstart-1/log"};
   EXPECT_TRUE(See(1).claims[0].failed);
   EXPECT_FALSE(See(1).claims[1].failed);
@@ -82,8 +82,8 @@ TEST_F(ClusterHealingTest, DamagedUntilItHasBeenReady) {
   EXPECT_FALSE(See(1).damaged);
 }
 
-// As a mesh injects it: it runs at once, while the broker recovers its logs.
-TEST_F(ClusterHealingTest, ASidecarSaysNothingOfTheBroker) {
+// A service mesh injects a sidecar that starts immediately, while the broker is still recovering its logs.
+TEST_F(ClusterHealingTest, IgnoresStateOfSidecar) {
   Change(k8s::kPods, "quickstart-broker-1",
          R"({"status":{"conditions":[{"type":"Ready","status":"False"}],"containerStatuses":[
             {"name":"broker","started":false,"lastState":{"terminated":{"exitCode":3}}},
@@ -92,7 +92,7 @@ TEST_F(ClusterHealingTest, ASidecarSaysNothingOfTheBroker) {
   EXPECT_TRUE(See(1).damaged);
 }
 
-TEST_F(ClusterHealingTest, AClaimWithoutItsVolumeAndOneOfALostNode) {
+TEST_F(ClusterHealingTest, DetectsLostVolumeAndLostNode) {
   Change(k8s::kPersistentVolumeClaims, "more-quickstart-2", R"({"status":{"phase":"Lost"}})");
   EXPECT_TRUE(See(2).claims[1].lost);
   Change(k8s::kPersistentVolumeClaims, "data-quickstart-0",
@@ -142,7 +142,7 @@ TEST_F(ClusterHealingTest, StepsComeFirstAndOnlyOnce) {
   EXPECT_EQ(steps[2].shown.action, "RestartBroker");
 }
 
-TEST(ReadNodeStateTest, IsWhatTheNodeSays) {
+TEST(ReadNodeStateTest, DerivesStateFromConditionsAndTaints) {
   const auto of = [](const std::string& json) { return ReadNodeState(k8s::ReadJson(json)); };
   EXPECT_EQ(ReadNodeState(MakeStatus(StatusCode::kNotFound, "no")), NodeState::kGone);
   EXPECT_EQ(ReadNodeState(MakeStatus(StatusCode::kPermissionDenied, "no")), NodeState::kUnknown);

@@ -35,8 +35,8 @@ resources::ServiceFactsByName Services(const LiveObjects& live) {
   return facts;
 }
 
-// The server.properties that a Pod was made with stays as long as the Pod does. The history of replaced
-// volumes stays as long as the Cluster does.
+// Keeps the ConfigMap with a Pod's server.properties for as long as that Pod exists. The history of replaced
+// volumes is kept for as long as the Cluster exists.
 void KeepConfigsInUse(const ClusterResource& cluster, const LiveObjects& live,
                       std::vector<resources::DesiredObject>* desired) {
   std::set<std::string> names = {WipeHistoryName(cluster)};

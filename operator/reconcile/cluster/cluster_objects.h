@@ -1,4 +1,5 @@
-// Between a Cluster and operator/resources: what shall be there, and what of it is seen. Pure.
+// Pure functions that compute the desired Kubernetes objects of a Cluster with operator/resources, and read
+// the state of its existing Pods and Services.
 #pragma once
 
 #include <string>
@@ -13,29 +14,31 @@
 
 namespace dohle::reconcile {
 
-// In the order in which they are made.
+// Returns the objects that the Cluster should have, in the order in which they must be created.
 std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& cluster,
                                                      const Formation& formation, const LiveObjects& live,
                                                      const resources::Options& options);
 
-// While replicas aren't in sync, the budget of `desired` lets no broker be evicted that is ready: a node that
-// is drained next would take more of them along. Those that are being copied for a move don't count.
+// Tightens the PodDisruptionBudget in `desired` while a partition is under-replicated, so that no ready
+// broker can be evicted. Otherwise a Node drain could take down more replicas. Replicas that a reassignment
+// is adding do not count as missing.
 void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
                    std::vector<resources::DesiredObject>* desired);
 
-// One for each broker that runs or shall run (formation.h), by id; with an empty name where there is none.
+// Returns one entry for each broker that has a Pod or should have one (see formation.h), sorted by ID. The
+// name is empty if the Pod does not exist.
 std::vector<PodState> BrokerPods(const ClusterResource& cluster, const Formation& formation,
                                  const LiveObjects& live);
-// Of all Pods that there are, by id.
+// Returns the existing broker Pods, sorted by ID.
 std::vector<PodState> LiveBrokerPods(const ClusterResource& cluster, const LiveObjects& live);
-// The same, of brokers and dedicated controllers.
+// Returns the existing Pods of brokers and dedicated controllers.
 std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects& live);
 
-// Where clients find the cluster, as far as that is known.
+// Returns the addresses at which clients reach each listener, as far as they are known.
 std::vector<api::ListenerStatus> ListenerAddresses(const ClusterResource& cluster, const LiveObjects& live,
                                                    const resources::Options& options);
 
-// Where the operator itself asks a broker: "host:port".
+// Returns the "host:port" at which the operator itself connects to the broker in `pod`.
 std::string ProbeAddress(const ClusterResource& cluster, const PodState& pod);
 
 }  // namespace dohle::reconcile

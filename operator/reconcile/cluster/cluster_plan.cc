@@ -20,8 +20,8 @@ using k8s::FindString;
 using k8s::Json;
 using Kind = PlannedStep::Kind;
 
-// What is deleted when nothing asks for it any more. Claims are not: they hold data, and go by the deletion
-// policy.
+// The kinds that are deleted when they are no longer desired. Claims hold data and follow the deletion policy
+// instead.
 constexpr std::array<const k8s::Resource*, 4> kPruned = {&k8s::kPods, &k8s::kServices, &k8s::kConfigMaps,
                                                          &k8s::kPodDisruptionBudgets};
 
@@ -31,7 +31,7 @@ class Planner {
       : cluster_name_(cluster_name), cluster_uid_(cluster_uid), live_(live) {}
 
   void Want(const DesiredObject& desired);
-  // After all that is wanted.
+  // Must be called after all calls of Want().
   void Prune();
   std::vector<PlannedStep> Take() { return std::move(steps_); }
 
@@ -118,7 +118,8 @@ void Planner::Want(const DesiredObject& desired) {
 
 void Planner::Change(const DesiredObject& desired, const OwnedObject& object) {
   auto path = FirstDifference(desired.body, *object.body);
-  // What is there too much isn't a difference, but for this: a claim that is to outlive the Cluster.
+  // Extra fields are normally ignored. The exception is the owner reference of a claim that must outlive the
+  // Cluster.
   const std::string owners = "metadata.ownerReferences";
   if (!path && object.meta.ControlledBy(cluster_uid_) && k8s::Find(desired.body, owners) == nullptr)
     path = owners;
@@ -127,26 +128,28 @@ void Planner::Change(const DesiredObject& desired, const OwnedObject& object) {
   PlannedStep& step = Apply(desired, object.meta.name,
                             config ? "the brokers' configuration has changed"
                                    : fmt::format("{} differs from what is asked", *path));
-  // Nobody waits for a budget, which follows the replicas' state, nor for what is noted on claims and Pods.
+  // Readiness does not wait for the PodDisruptionBudget, which follows the state of the replicas, or for the
+  // metadata of claims and Pods.
   const bool noted = (desired.resource == k8s::kPersistentVolumeClaims || desired.resource == k8s::kPods) &&
                      path->starts_with("metadata.");
   step.background = noted || desired.resource == k8s::kPodDisruptionBudgets;
 }
 
-// What of the spec needs a restart; "" = nothing.
+// Returns the changes of the spec that require a restart of `pod`, or "" if there are none.
 std::string WhyRestarted(const Json& desired, const OwnedObject& pod) {
   const std::string_view recorded = pod.meta.Annotation(resources::kMadeOfAnnotation);
   const Json wanted = k8s::ReadJson(AnnotationOf(desired, resources::kMadeOfAnnotation));
   if (const auto changes = resources::ChangesSince(recorded, wanted))
     return changes->empty() ? "" : fmt::format("changed since its Pod was made: {}", *changes);
-  // Of an operator that didn't tell: who changed what can't be known.
+  // An older operator created the Pod without recording its inputs, so only the revisions can be compared.
   const std::string revision = AnnotationOf(desired, resources::kRevisionAnnotation);
   if (pod.meta.Annotation(resources::kRevisionAnnotation) == revision) return "";
   return "its configuration or its Pod template has changed";
 }
 
-// Labels and the like change while it runs. Its spec stays until the next one, also what admission and others
-// made of it: hardly any of it can be changed, and containers would restart for the rest.
+// Returns the desired Pod with the spec of the running one, so that only its metadata changes. The spec,
+// including changes by admission webhooks, stays until the Pod is replaced. Most of it is immutable, and
+// changing the rest would restart containers.
 DesiredObject AsItWasMade(const DesiredObject& desired, const OwnedObject& pod) {
   DesiredObject kept = desired;
   Json& annotations = kept.body["metadata"]["annotations"];
@@ -154,9 +157,9 @@ DesiredObject AsItWasMade(const DesiredObject& desired, const OwnedObject& pod) 
   if (!made_of.empty()) annotations[std::string(resources::kMadeOfAnnotation)] = made_of;
   annotations[std::string(resources::kRevisionAnnotation)] =
       pod.meta.Annotation(resources::kRevisionAnnotation);
-  // Whole, as what isn't applied again would be taken away.
+  // Apply the whole spec, because server-side apply removes the fields that a manager omits.
   if (const Json* spec = k8s::Find(*pod.body, "spec")) kept.body["spec"] = *spec;
-  // If it is gone by then it isn't made anew, on the same node.
+  // The UID keeps the apply from recreating a deleted Pod, which would be pinned to the same Node.
   kept.body["metadata"]["uid"] = pod.meta.uid;
   return kept;
 }
@@ -169,7 +172,7 @@ void Planner::ChangePod(const DesiredObject& desired, const OwnedObject& pod) {
   }
   if (const std::string changes = WhyRestarted(desired.body, pod); !changes.empty()) {
     if (!desired.blocked_by.empty()) {
-      // The one after it couldn't be made yet.
+      // Keep the old Pod, because its replacement could not be created yet.
       Apply(desired, pod.meta.name, changes).shown.action = "RestartBroker";
       return;
     }

@@ -1,9 +1,9 @@
-// From what a Cluster asks for and what there is: the steps to take, in order, each with its reason and, if
-// it can't be taken now, with what blocks it. Pure; the steps are what `status.plan` shows before they are
-// taken.
+// Compares the desired objects of a Cluster with the existing ones and returns the steps that close the gap.
+// Each step has a reason and, if it cannot be taken now, an explanation of what blocks it. status.plan shows
+// the steps before they are taken. The planner is pure.
 //
-// The plan is made anew each turn and taken step by step until one fails, so it may promise less than all the
-// way: a Pod that is deleted now is made again in the turn after it is gone.
+// The plan is recomputed in each reconcile pass, so it need not reach the final state. For example, a Pod
+// that is deleted now is recreated in a later pass, after it is gone.
 #pragma once
 
 #include <cstdint>
@@ -24,40 +24,50 @@ namespace dohle::reconcile {
 
 using resources::DesiredObject;
 
-// What there is with the label of the Cluster, by kind (Resource::plural), and what has a desired name but
-// isn't ours.
+// The existing objects that carry the Cluster's label, keyed by Resource::plural. The Cluster does not
+// necessarily own all of them.
 using LiveObjects = std::map<std::string_view, OwnedObjects>;
 
+// One action of the reconciler. A step is executed only if it is neither blocked() nor `awaited`.
 struct PlannedStep {
+  // kApply and kDelete change a Kubernetes object, and kKafka sends a request to the Kafka cluster.
   enum class Kind { kApply, kDelete, kKafka };
   Kind kind = Kind::kApply;
+  // The object to change. For kKafka, `resource` and `name` identify the Cluster.
   k8s::Resource resource;
   k8s::ObjectName name;
-  std::shared_ptr<const k8s::Json> body;  // kApply
-  bool fresh = false;                     // kApply: nothing of that name was seen
-  std::string uid;                        // kDelete: this one and no other
-  std::optional<int64_t> grace_s;         // kDelete: other than the Pod's own; 0 = by force
-  std::shared_ptr<const KafkaAction>
-      action;  // kKafka: asked of the cluster itself; `resource`, `name`: the Cluster
-  // kDelete: the broker that is restarted by it, by a plan of the roll (cluster_roll.h); `action`, if there
-  // is one, is asked first, and the broker stays if it is refused.
+  std::shared_ptr<const k8s::Json> body;  // For kApply, the object to apply.
+  bool fresh = false;                     // For kApply, true if the object does not exist yet.
+  std::string uid;                        // For kDelete, the UID that the object must have.
+  // For kDelete, a grace period in seconds that overrides the Pod's own. A value of 0 forces the deletion.
+  std::optional<int64_t> grace_s;
+  // For kKafka, the request to send. For kDelete, an optional request for a restart permit. It is sent first,
+  // and the Pod is not deleted if it is refused.
+  std::shared_ptr<const KafkaAction> action;
+  // For kDelete, the node that this step restarts. The rolling restart decides when (see cluster_roll.h).
   NodeId restarts = kNoNode;
-  // kDelete: the Pod that is made once that one is gone. It stays as long as Kubernetes refuses this.
+  // For kDelete, the Pod that will replace the deleted one. The old Pod stays if Kubernetes rejects the new
+  // one in a dry run.
   std::shared_ptr<const k8s::Json> successor;
-  bool awaited = false;  // what it waits for comes by itself: it was taken already, or is blocked for a while
-  // Takes long, and nobody has to wait for it: the Cluster is Ready meanwhile.
+  // True if the step only has to wait, because it was already taken or its obstacle is temporary.
+  bool awaited = false;
+  // True for a long-running step that does not keep the Cluster from being Ready.
   bool background = false;
-  std::string_view degraded_as;  // the reason of Degraded while it is blocked for good; "": StepBlocked,
-                                 // or none of one in the background
-  bool far_off = false;  // awaited for so long that the Cluster is looked at no more often than one at rest
+  // The reason for the Degraded condition if the step is blocked and not `awaited`. If it is empty, the
+  // reason is StepBlocked, and a background step does not degrade the Cluster at all.
+  std::string_view degraded_as;
+  // True if the wait is so long that the Cluster need not be reconciled more often than an idle one.
+  bool far_off = false;
+  // The description of the step in status.plan.
   api::PlanStep shown;
 
   bool blocked() const { return !shown.blocked_by.empty(); }
 };
 
-// `cluster_name` and `cluster_uid` tell what is ours: objects that it controls, and claims that bear its
-// label. `desired` in the order in which it is to be made. Brokers that need a restart are
-// marked (PlannedStep::restarts); who goes when is decided by cluster_roll.h.
+// Returns the steps that turn `live` into `desired`, which must be in creation order. The Cluster owns the
+// objects that are controlled by `cluster_uid` and the claims that are labelled with `cluster_name`. Other
+// objects are never changed. Steps that restart a broker are only marked (PlannedStep::restarts), and
+// cluster_roll.h decides when they run.
 std::vector<PlannedStep> PlanCluster(const std::string& cluster_name, const std::string& cluster_uid,
                                      const std::vector<DesiredObject>& desired, const LiveObjects& live);
 

@@ -25,7 +25,7 @@ std::string Plan(const ClusterResource& cluster, const LiveObjects& live,
 constexpr char kExternal[] = R"({"listeners":[{"name":"internal","port":9092},
                                                {"name":"external","port":9094,"type":"nodePort"}]})";
 
-TEST(ClusterPlanTest, ANewClusterIsMadeFromTheGroundUp) {
+TEST(ClusterPlanTest, CreatesAllObjectsOfNewCluster) {
   EXPECT_EQ(Plan(TestCluster(), {}),
             R"(ApplyServiceAccount ServiceAccount/quickstart-broker: it doesn't exist yet
 ApplyConfigMap ConfigMap/quickstart-config: it doesn't exist yet
@@ -38,14 +38,14 @@ ApplyPod Pod/quickstart-broker-0: it doesn't exist yet
 )");
 }
 
-TEST(ClusterPlanTest, NothingIsDoneWhenAllIsAsAsked) {
+TEST(ClusterPlanTest, PlansNothingWhenObjectsMatch) {
   for (const char* spec : {"{}", kExternal, R"({"rackTopologyKey":"topology.kubernetes.io/zone"})"}) {
     const ClusterResource cluster = TestCluster(spec);
     EXPECT_EQ(Plan(cluster, AsAsked(cluster)), "") << spec;
   }
 }
 
-TEST(ClusterPlanTest, WhatTheServerAddsIsNoDifference) {
+TEST(ClusterPlanTest, IgnoresFieldsAddedByServer) {
   const ClusterResource cluster = TestCluster();
   LiveObjects live = AsAsked(cluster);
   const Json service = *live["services"].begin()->second->body;
@@ -54,7 +54,7 @@ TEST(ClusterPlanTest, WhatTheServerAddsIsNoDifference) {
   EXPECT_EQ(Plan(cluster, live), "");
 }
 
-TEST(ClusterPlanTest, APodWaitsForTheNodePortThatItHasToTell) {
+TEST(ClusterPlanTest, PodWaitsForNodePortToAdvertise) {
   EXPECT_NE(Plan(TestCluster(kExternal), {})
                 .find("ApplyPod Pod/quickstart-broker-0: it doesn't exist yet | blocked: Service "
                       "quickstart-external-0 has no node port yet"),
@@ -71,8 +71,8 @@ TEST(ClusterPlanTest, DriftIsMended) {
             "asked\n");
 }
 
-// A new Cluster would be Ready, and a moment later not.
-TEST(ClusterPlanTest, NobodyWaitsForWhatIsNotedOnClaims) {
+// Otherwise a new Cluster would become Ready and lose that state a moment later.
+TEST(ClusterPlanTest, ClaimMetadataIsUpdatedInBackground) {
   const ClusterResource cluster = TestCluster();
   LiveObjects live = AsAsked(cluster);
   Store(live, k8s::kPersistentVolumeClaims, *live["persistentvolumeclaims"].begin()->second->body,
@@ -94,7 +94,7 @@ RestartBroker Pod/quickstart-broker-0: changed since its Pod was made: config lo
 )");
 }
 
-// A Pod and a server.properties as templates before this operator's made them.
+// Returns a Pod and a server.properties as the templates of an older operator would have generated them.
 LiveObjects OfAnotherOperator(const ClusterResource& cluster) {
   LiveObjects live = AsAsked(cluster);
   Json pod = *live["pods"].begin()->second->body;
@@ -109,7 +109,7 @@ LiveObjects OfAnotherOperator(const ClusterResource& cluster) {
   return live;
 }
 
-TEST(ClusterPlanTest, TemplatesOfAnotherOperatorRestartNobody) {
+TEST(ClusterPlanTest, OlderOperatorTemplatesCauseNoRestart) {
   const ClusterResource cluster = TestCluster();
   const LiveObjects live = OfAnotherOperator(cluster);
   EXPECT_EQ(Plan(cluster, live),
@@ -120,7 +120,8 @@ TEST(ClusterPlanTest, TemplatesOfAnotherOperatorRestartNobody) {
   EXPECT_EQ(Plan(cluster, AsAsked(cluster), options), "");
 }
 
-// A mistake in it reaches those that are restarted for it, and nobody whose container restarts by itself.
+// A bad configuration must only reach brokers that are restarted for it, and not containers that restart on
+// their own.
 TEST(ClusterPlanTest, EachPodKeepsTheConfigurationThatItWasMadeWith) {
   const auto plan = [](const ClusterResource& cluster, const LiveObjects& live) {
     std::vector<PlannedStep> steps =
@@ -141,8 +142,8 @@ TEST(ClusterPlanTest, EachPodKeepsTheConfigurationThatItWasMadeWith) {
   EXPECT_EQ(steps[0].name.name, mounted) << "nobody has it any more";
 }
 
-// As an injector or an autoscaler of resources does.
-TEST(ClusterPlanTest, WhatAdmissionMadeOfAPodIsLeftAlone) {
+// The changes are like those of a sidecar injector or a vertical autoscaler.
+TEST(ClusterPlanTest, IgnoresPodChangesByAdmissionWebhooks) {
   const ClusterResource cluster =
       TestCluster(R"({"tolerations":[{"key":"a","effect":"NoSchedule"},{"key":"a","effect":"NoExecute"}]})");
   LiveObjects live = AsAsked(cluster);
@@ -155,7 +156,7 @@ TEST(ClusterPlanTest, WhatAdmissionMadeOfAPodIsLeftAlone) {
   EXPECT_EQ(Plan(cluster, live), "");
 }
 
-TEST(ClusterPlanTest, ABrokerRunsOnUntilItsNextPodCanBeMade) {
+TEST(ClusterPlanTest, KeepsBrokerUntilReplacementCanBeCreated) {
   const LiveObjects live = AsAsked(TestCluster());
   const ClusterResource public_too = TestCluster(
       R"({"listeners":[{"name":"internal","port":9092},{"name":"public","port":9094,"type":"loadBalancer"}]})");
@@ -166,7 +167,7 @@ TEST(ClusterPlanTest, ABrokerRunsOnUntilItsNextPodCanBeMade) {
       << plan;
 }
 
-TEST(ClusterPlanTest, NobodyIsEvictedWhileReplicasLack) {
+TEST(ClusterPlanTest, BlocksEvictionsWhileUnderReplicated) {
   const ClusterResource cluster = TestCluster(R"({"brokers":3})");
   const auto least = [&](const Topology& topology) {
     std::vector<DesiredObject> desired = DesiredObjects(cluster, {}, {});
@@ -189,7 +190,7 @@ TEST(ClusterPlanTest, NobodyIsEvictedWhileReplicasLack) {
   EXPECT_EQ(least(topology), 2);
 }
 
-TEST(ClusterPlanTest, WhatChangesLiveOnAPodOfAnotherOperatorLeavesTheRestOfIt) {
+TEST(ClusterPlanTest, MetadataUpdateKeepsSpecOfOlderPod) {
   const ClusterResource cluster = TestCluster(R"({"podMetadata":{"labels":{"team":"x"}}})");
   const LiveObjects live = OfAnotherOperator(TestCluster());
   const auto steps =
@@ -202,7 +203,7 @@ TEST(ClusterPlanTest, WhatChangesLiveOnAPodOfAnotherOperatorLeavesTheRestOfIt) {
   EXPECT_EQ(applied["metadata"]["annotations"]["dohle.dev/revision"], "another");
 }
 
-TEST(ClusterPlanTest, WhatAPodIsToHaveNoMoreIsTakenFromIt) {
+TEST(ClusterPlanTest, RemovesObsoletePodLabelsWithoutRestart) {
   const LiveObjects live = AsAsked(TestCluster(R"({"podMetadata":{"labels":{"team":"x"}}})"));
   const std::string text = Plan(TestCluster(), live);
   EXPECT_EQ(text.find("RestartBroker"), std::string::npos) << text;
@@ -210,7 +211,7 @@ TEST(ClusterPlanTest, WhatAPodIsToHaveNoMoreIsTakenFromIt) {
   EXPECT_EQ(Plan(TestCluster(), AsAsked(TestCluster())), "");
 }
 
-TEST(ClusterPlanTest, APodOfAnotherOperatorIsRestartedForWhatIsAsked) {
+TEST(ClusterPlanTest, RestartsOlderPodWhenSpecChanges) {
   const LiveObjects live = OfAnotherOperator(TestCluster());
   EXPECT_NE(Plan(TestCluster(R"({"config":{"num.partitions":"7"}})"), live)
                 .find("RestartBroker Pod/quickstart-broker-0: changed since its Pod was made: config "
@@ -221,8 +222,8 @@ TEST(ClusterPlanTest, APodOfAnotherOperatorIsRestartedForWhatIsAsked) {
   EXPECT_NE(Plan(rolled, live).find("changed since its Pod was made: roll\n"), std::string::npos);
 }
 
-// Operators before this one didn't tell what they had been asked for.
-TEST(ClusterPlanTest, APodThatDoesNotTellIsJudgedByItsRevision) {
+// Older operators did not record the inputs of a Pod.
+TEST(ClusterPlanTest, ComparesRevisionIfPodRecordsNoInputs) {
   const ClusterResource cluster = TestCluster();
   LiveObjects live = AsAsked(cluster);
   Store(live, k8s::kPods, *live["pods"].begin()->second->body,
@@ -236,7 +237,7 @@ TEST(ClusterPlanTest, APodThatDoesNotTellIsJudgedByItsRevision) {
             std::string::npos);
 }
 
-TEST(ClusterPlanTest, APodThatIsGoingIsWaitedFor) {
+TEST(ClusterPlanTest, WaitsForTerminatingPod) {
   const ClusterResource cluster = TestCluster();
   LiveObjects live = AsAsked(cluster);
   Store(live, k8s::kPods, *live["pods"].begin()->second->body,
@@ -255,7 +256,7 @@ TEST(ClusterPlanTest, APodThatHasEndedIsReplaced) {
   EXPECT_EQ(Plan(cluster, live), "ReplacePod Pod/quickstart-broker-0: it has ended (Failed)\n");
 }
 
-TEST(ClusterPlanTest, WhatOthersMadeIsNotTouched) {
+TEST(ClusterPlanTest, LeavesForeignObjectsUntouched) {
   const ClusterResource cluster = TestCluster();
   LiveObjects live = AsAsked(cluster);
   Json service = *live["services"].at({"ns", "quickstart-bootstrap"})->body;
@@ -275,7 +276,7 @@ TEST(ClusterPlanTest, WhatOthersMadeIsNotTouched) {
   EXPECT_EQ(Plan(cluster, live), "");
 }
 
-TEST(ClusterPlanTest, AListenerThatGoesTakesItsServicesAlong) {
+TEST(ClusterPlanTest, PrunesServicesOfRemovedListener) {
   const LiveObjects live = AsAsked(TestCluster(kExternal));
   EXPECT_EQ(Plan(TestCluster(), live),
             R"(ApplyConfigMap ConfigMap/quickstart-config: the brokers' configuration has changed
@@ -287,7 +288,7 @@ Prune Service/quickstart-external-bootstrap: nothing in the Cluster asks for it 
 )");
 }
 
-TEST(ClusterPlanTest, AClaimThatIsToOutliveTheClusterIsSetFree) {
+TEST(ClusterPlanTest, RemovesOwnerReferenceFromRetainedClaim) {
   constexpr char kDelete[] =
       R"({"storage":{"volumes":[{"name":"data","size":"10Gi"}],"deletionPolicy":"Delete"}})";
   constexpr char kRetain[] =
@@ -299,7 +300,7 @@ TEST(ClusterPlanTest, AClaimThatIsToOutliveTheClusterIsSetFree) {
             step + "metadata.ownerReferences differs from what is asked\n");
 }
 
-TEST(ClusterPlanTest, ARetainedClaimIsTakenUpAgain) {
+TEST(ClusterPlanTest, ReusesRetainedClaim) {
   const ClusterResource cluster = TestCluster();
   LiveObjects live;
   live["persistentvolumeclaims"] = AsAsked(cluster)["persistentvolumeclaims"];
@@ -336,12 +337,12 @@ TEST_F(ClusterStatusTest, AllIsWell) {
 }
 
 TEST_F(ClusterStatusTest, TheScaleSubresourceCountsBrokersAlone) {
-  // A Pod that only says which Cluster it belongs to, as a client may, would count as an idle broker.
+  // Otherwise a Pod that only has the cluster label, such as a client, would count as an idle broker.
   EXPECT_EQ(StatusOf(seen_, 1000).selector,
             "app.kubernetes.io/component=broker,dohle.dev/cluster=quickstart");
 }
 
-TEST_F(ClusterStatusTest, WhatIsPlannedIsShownAndHoldsUpReady) {
+TEST_F(ClusterStatusTest, PendingStepsAreShownAndDelayReady) {
   seen_.steps = PlanCluster("quickstart", "cluster-uid", DesiredObjects(cluster_, {}, {}), {});
   seen_.pods.assign(1, PodState{});
   seen_.starting = true;
@@ -360,7 +361,7 @@ TEST_F(ClusterStatusTest, AReadyPodWhoseBrokerDoesNotAnswerIsDegraded) {
             "BrokerUnreachable\n");
 }
 
-TEST_F(ClusterStatusTest, ReplicasThatLagAreTroubleUnlessTheirBrokerHasJustBegun) {
+TEST_F(ClusterStatusTest, LaggingReplicasDegradeUnlessBrokerJustStarted) {
   cluster_.status.cluster_id = "id";
   seen_.topology.topics.emplace_back();
   PartitionPlace& partition = seen_.topology.partitions.emplace_back();
@@ -377,7 +378,7 @@ TEST_F(ClusterStatusTest, ReplicasThatLagAreTroubleUnlessTheirBrokerHasJustBegun
             "PartitionsUnderReplicated\n");
 }
 
-TEST_F(ClusterStatusTest, APodInTroubleSaysWhy) {
+TEST_F(ClusterStatusTest, ReportsCauseOfFailingPod) {
   LiveObjects live = AsAsked(cluster_);
   Store(live, k8s::kPods, *live["pods"].begin()->second->body,
         k8s::ReadJson(R"({"status":{"phase":"Pending","conditions":[{"type":"Ready","status":"False"}],
@@ -390,7 +391,7 @@ TEST_F(ClusterStatusTest, APodInTroubleSaysWhy) {
             "BrokerCrashLooping\n");
 }
 
-TEST_F(ClusterStatusTest, WhatNobodyWaitsForIsNoTrouble) {
+TEST_F(ClusterStatusTest, BlockedBackgroundStepDoesNotDegrade) {
   PlannedStep step;
   step.kind = PlannedStep::Kind::kKafka;
   step.background = true;
@@ -404,7 +405,7 @@ TEST_F(ClusterStatusTest, WhatNobodyWaitsForIsNoTrouble) {
             "Degraded\nReady=True Serving\nProgressing=False StepBlocked\nDegraded=True StepBlocked\n");
 }
 
-TEST_F(ClusterStatusTest, WhatFallsAsleepIsInNoTrouble) {
+TEST_F(ClusterStatusTest, HibernatingClusterIsNotDegraded) {
   cluster_.status.cluster_id = "id";
   seen_.facts.offline_partitions = 2;
   seen_.facts.under_replicated_partitions = 4;
@@ -416,13 +417,13 @@ TEST_F(ClusterStatusTest, WhatFallsAsleepIsInNoTrouble) {
             "Healthy\n");
 }
 
-TEST_F(ClusterStatusTest, PausedSaysSo) {
+TEST_F(ClusterStatusTest, ReportsPausedCluster) {
   cluster_.spec.paused = true;
   EXPECT_EQ(Conditions(seen_),
             "Paused\nReady=True AllBrokersReady\nProgressing=False Paused\nDegraded=False Healthy\n");
 }
 
-TEST_F(ClusterStatusTest, ABadSpecIsNamed) {
+TEST_F(ClusterStatusTest, ReportsInvalidSpec) {
   cluster_ = TestCluster(R"({"brokers":-1})");
   EXPECT_FALSE(cluster_.faults.empty());
   EXPECT_EQ(Conditions(seen_),

@@ -39,8 +39,8 @@ namespace {
 
 constexpr absl::Duration kPatienceWhileSomeAreAway = absl::Seconds(3);
 constexpr absl::Duration kRollPoll = absl::Milliseconds(200);
-// A roll goes on, and ends, when all replicas are in sync again, which nobody tells: it waits for the next
-// look.
+// Returns the polling interval during a rolling restart. The restart continues when all replicas are in sync
+// again, and no notification announces that.
 absl::Duration UntilInSync(const Topology& topology) {
   return std::min(LookInterval(kRollPoll, topology.partitions.size()), kClusterPoll);
 }
@@ -71,7 +71,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     health_.erase(name);
     co_return std::nullopt;
   }
-  // What it owns is collected by the API server; nothing of ours holds it up.
+  // The garbage collector deletes the owned objects, and the operator has no finalizer on Clusters.
   if (cluster->meta.deleting()) co_return std::nullopt;
   cluster = std::make_shared<const ClusterResource>(WithExistingSettings(*cluster, parts_.live(name)));
   if (cluster->brokers_omitted && cluster->faults.empty()) {
@@ -84,21 +84,20 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
 
   const env::MonotonicTime observed_at = parts_.clock.Now();
   ClusterSighting seen = co_await See(cluster);
-  // What failed before is told until it succeeds: a status that changed to and fro with each attempt would
-  // itself bring on the next one.
+  // Keep reporting a failed step until it succeeds, so that the status does not flap with each attempt.
   if (!seen.steps.empty()) seen.step_failure = step_failures_[name];
   health_[name].due_steps = CountDue(seen.steps);
   api::ClusterStatus status = reporter_.Report(observed_at, &seen);
   const Status written = co_await WriteStatus(cluster, status);
   if (absl::IsCancelled(written)) {
-    // Another operator leads, and does and tells all of this.
+    // Another operator is the leader, and it executes and reports these steps.
     health_[name].due_steps = 0;
     co_return std::optional(kClusterResync);
   }
   if (!written.ok()) co_return written;
   const bool catches_up = status.phase == "Updating" && status.under_replicated_partitions > 0;
   absl::Duration resync = catches_up ? UntilInSync(seen.topology) : Resync(seen.topology);
-  // Nobody tells when the last copy ends, and the throttle may go.
+  // Poll, because no notification announces that the last copy has ended and the throttle can be removed.
   if (seen.throttle_bytes_per_second > 0 || seen.operation) resync = std::min(resync, kClusterPoll);
   if (seen.steps.empty() || cluster->spec.paused) {
     const bool at_rest = status.phase == "Ready" || status.phase == "Paused" || status.phase == "Invalid" ||
@@ -136,15 +135,15 @@ env::Task<ClusterSighting> ClusterReconciler::See(Ref cluster) {
   for (const PodState& pod : pods) {
     if (pod.ready) addresses.push_back(ProbeAddress(*cluster, pod));
   }
-  // Who is away may be the only controller, for which brokers wait with their answers: it is to be made again
-  // before that.
+  // A missing broker may be the only controller, in which case the others do not respond. Use a short
+  // timeout, so that the missing Pod is recreated soon.
   const bool all_there = std::ssize(addresses) >= cluster->spec.brokers;
   const absl::Duration patience = all_there ? absl::InfiniteDuration() : kPatienceWhileSomeAreAway;
   const std::string answered = health_[cluster->meta.name].answered;
   std::stable_partition(addresses.begin(), addresses.end(),
                         [&](const std::string& address) { return address == answered; });
   for (const std::string& address : addresses) {
-    // First: what is seen of the replicas is to be as fresh as can be.
+    // Run the canary first, so that the observed state of the replicas is as fresh as possible.
     co_await rolls_.Listen(cluster, address);
     env::Task<StatusOr<Topology>> look = parts_.kafka.Observe(address);
     StatusOr<Topology> topology = co_await env::Within(patience, std::move(look));
@@ -167,7 +166,7 @@ env::Task<ClusterSighting> ClusterReconciler::See(Ref cluster) {
   }
   const LiveObjects for_nodes = parts_.live(cluster->meta.name);
   const NodeStates nodes = co_await FindNodeStates(&parts_.client, for_nodes, parts_.clock.WallTimeMs());
-  // After the answer: a plan is made of what is there when it is carried out.
+  // Read the objects after all requests, so that the plan is based on the latest state.
   const LiveObjects live = parts_.live(cluster->meta.name);
   ForgetEarlierDisks(*cluster, live, parts_.clock.WallTimeMs(), &seen.topology.quorum);
   seen.formation = FormationOf(*cluster, live, seen.facts_status.ok() ? &seen.topology : nullptr);
@@ -201,7 +200,7 @@ void ClusterReconciler::Plan(const ClusterResource& cluster, const LiveObjects& 
   AddRacks(seen->racks, live, &desired);
   if (topology != nullptr) HoldEvictions(cluster, *topology, &desired);
   const std::optional<ConfigValues> observed = topology != nullptr ? topology->broker_defaults : std::nullopt;
-  // Before the ConfigMap, which remembers a throttle.
+  // This must precede the ConfigMap, which records the throttle.
   BalanceSteps moves = PlanMoves(cluster, *seen, RememberedLiveConfig(cluster, live));
   if (parts_.copies != nullptr) parts_.copies->Permit(ToString(cluster.meta.name), moves.permitted);
   seen->balance = std::move(moves.status);
@@ -221,8 +220,8 @@ void ClusterReconciler::Plan(const ClusterResource& cluster, const LiveObjects& 
        parts_.clock.WallTimeMs()},
       &seen->steps);
   PlanRestarts(cluster, WhyNoRestartWhileScaling(seen->formation, scale), seen);
-  // What is set is remembered first: the operator would take its own throttle for somebody else's, and copy
-  // without any.
+  // A setting must be recorded before it is applied. Otherwise the operator would mistake its own throttle
+  // for that of another tool, and copy without throttling the topics.
   const k8s::ObjectName memory{cluster.meta.name.ns, resources::ConfigMapName(cluster.meta.name.name)};
   const bool unremembered = expected_.Pending(k8s::kConfigMaps, memory) &&
                             std::any_of(seen->steps.begin(), seen->steps.end(), [&](const PlannedStep& step) {
@@ -271,14 +270,14 @@ BalanceSteps ClusterReconciler::PlanMoves(const ClusterResource& cluster, const 
   ThrottleSight throttle;
   if (const auto& defaults = seen.topology.broker_defaults) throttle = SeeThrottle(*defaults, remembered);
   if (parts_.copies != nullptr) throttle.awaited_by = parts_.copies->Asked(ToString(cluster.meta.name));
-  // Nobody would set a throttle that could be waited for.
+  // No throttle will be set in these cases, so topics must not wait for one.
   if (cluster.spec.paused || formation.quorum.standalone()) none.permitted = throttle.awaited_by;
   if (!seen.facts_status.ok() || cluster.spec.hibernated || formation.quorum.standalone()) return none;
   throttle.busiest_broker = BusiestBroker(seen.topology);
   throttle.to_keep_up = BusiestCopier(seen.topology);
   const bool all_ready = std::all_of(seen.pods.begin(), seen.pods.end(),
                                      [](const PodState& pod) { return pod.ready && !pod.deleting; });
-  // Replicas don't move during a roll, so it takes no throttle for them either.
+  // Replicas do not move during a rolling restart, so they need no throttle either.
   const bool settled = formation.fenced.empty() && !formation.renewals.broker && all_ready &&
                        !rolls_.Rolls(cluster.meta.name) && seen.pods.size() == formation.members.size();
   std::optional<BalanceGoals> goals = GoalsOf(formation, seen.topology);
@@ -323,7 +322,7 @@ void ClusterReconciler::PlanRestarts(const ClusterResource& cluster, const std::
       &seen->steps);
   const std::string wait = pause.empty() ? controllers.pause : pause;
   RollPlan roll = PlanRoll(brokers, topology, limits, parts_.clock.WallTimeMs(), hold.empty() ? wait : hold);
-  // A Cluster that grows or shrinks isn't in trouble.
+  // Waiting for another operation, such as scaling, does not count as a halted restart.
   if (hold.empty() && roll.halted == wait) roll.halted.clear();
   if (roll.halted.empty()) roll.halted = controllers.halted;
   ApplyRoll(roll, cluster, parts_.clock.WallTimeMs(), &seen->steps);
@@ -339,10 +338,10 @@ env::Task<Status> ClusterReconciler::WriteStatus(Ref cluster, api::ClusterStatus
   options.field_manager = kFieldManager;
   options.subresource = k8s::Subresource::kStatus;
   const StatusOr<k8s::Json> written = co_await parts_.client.Apply(k8s::kClusters, object, options);
-  // Gone since it was looked at: nobody is left to be told.
+  // The Cluster was deleted in the meantime.
   if (absl::IsNotFound(written.status())) co_return OkStatus();
-  // By the rules of another version's CRDs. Nothing is done then: what a Cluster has come to is remembered
-  // there.
+  // The CRDs of another version reject the status. The reconciler must not act then, because the status holds
+  // state that it depends on.
   if (absl::IsInvalidArgument(written.status())) {
     parts_.events.Warning(
         k8s::kClusters, cluster->meta, kReasonStatusRefused, "WriteStatus",
@@ -368,7 +367,7 @@ env::Task<Status> ClusterReconciler::Act(Ref cluster, ClusterSighting* seen) {
       Status failure = MakeStatus(taken.code(), "{}: {}", next->shown.object, Message(taken));
       if (!OthersGoOn(*next, taken)) co_return failure;
       if (refused.ok()) refused = std::move(failure);
-      next->awaited = true;  // in the next turn
+      next->awaited = true;  // Retry it in the next pass.
       continue;
     }
     reporter_.StepDone(*cluster, *next);
@@ -387,7 +386,8 @@ bool ClusterReconciler::HeldUp(const ClusterResource& cluster, const Status& tak
   return true;
 }
 
-// The informers know only what bears our label: an apply would take over what somebody else made.
+// Checks that a new object's name is not taken. The informers only see objects with the operator's label, so
+// an apply could otherwise take over a foreign object.
 env::Task<Status> ClusterReconciler::CheckFree(std::string cluster_uid, const PlannedStep& step) {
   const StatusOr<k8s::Json> there = co_await parts_.client.Get(step.resource, step.name);
   if (absl::IsNotFound(there.status())) co_return OkStatus();
@@ -395,7 +395,7 @@ env::Task<Status> ClusterReconciler::CheckFree(std::string cluster_uid, const Pl
   const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*there);
   DOHLE_CO_RETURN_IF_ERROR(meta.status());
   if (meta->ControlledBy(cluster_uid)) {
-    // A Pod that was made a moment ago runs with what it was made of: what is to change is seen next time.
+    // A Pod that was just created must keep its spec. The next pass detects any change.
     if (step.resource == k8s::kPods) co_return MakeStatus(StatusCode::kAlreadyExists, "it is there by now");
     co_return OkStatus();
   }
@@ -406,7 +406,7 @@ env::Task<Status> ClusterReconciler::CheckFree(std::string cluster_uid, const Pl
 
 env::Task<Status> ClusterReconciler::AskKafka(std::string bootstrap,
                                               std::shared_ptr<const KafkaAction> action) {
-  // Who froze on the way here may have been replaced meanwhile, and carries out a plan of long ago.
+  // A process that was suspended may have lost its leadership, and its plan would be outdated.
   if (parts_.may_act && !parts_.may_act())
     co_return MakeStatus(StatusCode::kCancelled, "this operator doesn't lead (any more): another one acts");
   co_return co_await parts_.kafka.Take(std::move(bootstrap), *action);
@@ -431,7 +431,7 @@ env::Task<Status> ClusterReconciler::Take(Ref cluster, std::string bootstrap, co
 }
 
 env::Task<Status> ClusterReconciler::Delete(Ref cluster, std::string bootstrap, const PlannedStep& step) {
-  // Before the permit, which would keep others from being restarted meanwhile.
+  // Validate the new Pod before requesting the permit, because a permit blocks the restart of other nodes.
   if (step.successor != nullptr) {
     const std::string field_manager(kFieldManager);
     const Status tried = co_await TryPod(&parts_.client, step.successor, field_manager);
@@ -439,7 +439,7 @@ env::Task<Status> ClusterReconciler::Delete(Ref cluster, std::string bootstrap, 
   }
   if (step.action != nullptr) {
     const Status permitted = co_await AskKafka(std::move(bootstrap), step.action);
-    // Older brokers hand on no permit for a controller: what was seen of the quorum has to do.
+    // Older brokers cannot forward a permit request for a controller, so the observed quorum has to suffice.
     const bool unknown = resources::IsDedicated(step.restarts.value()) &&
                          kafka::client::KafkaError(permitted) == kafka::ErrorCode::kInvalidRequest;
     if (!permitted.ok() && !unknown) co_return permitted;
@@ -452,7 +452,7 @@ env::Task<Status> ClusterReconciler::Delete(Ref cluster, std::string bootstrap, 
   options.uid = step.uid;
   options.grace_period_s = step.grace_s;
   const Status deleted = co_await parts_.client.Delete(step.resource, step.name, options);
-  // Another one by now: not what was to be deleted.
+  // The object has been replaced by one with another UID, so there is nothing left to delete.
   if (absl::IsAborted(deleted)) co_return OkStatus();
   if (!deleted.ok() && !absl::IsNotFound(deleted)) co_return deleted;
   expected_.Expect(step.resource, step.name, Expectations::kGone);

@@ -1,5 +1,8 @@
-// Brings what runs of a Cluster to what is asked: sees, plans (cluster_plan.h), shows the plan in the status,
-// takes its steps, says what came of them. The driver of pure parts; one executor.
+// Reconciles Cluster resources. Each pass observes Kubernetes and Kafka, computes a plan (see
+// cluster_plan.h), publishes it in the status, executes its steps and reports the result. The decisions are
+// made by pure planners, and this class performs the I/O.
+//
+// ClusterReconciler is not thread-safe. It must be used on one executor.
 #pragma once
 
 #include <functional>
@@ -36,15 +39,15 @@ namespace dohle::reconcile {
 
 inline constexpr std::string_view kFieldManager = "dohle-operator";
 
-// How often a Cluster is looked at though nothing changes; so long may its figures be old. The second where
-// there are many, or large ones (look_interval.h).
+// The interval at which an idle Cluster is reconciled, which bounds the age of the figures in its status. It
+// grows up to kLongestClusterResync with the number and size of the Clusters (see look_interval.h).
 inline constexpr absl::Duration kClusterResync = absl::Seconds(10), kLongestClusterResync = absl::Seconds(30);
-// The same while something is under way.
+// The interval while a change is in progress.
 inline constexpr absl::Duration kClusterPoll = absl::Seconds(1);
 
 class ClusterReconciler {
  public:
-  // All outlive the reconciler. `live` collects what there is with the label of a Cluster.
+  // The dependencies, which must outlive the reconciler. `live` returns the objects with a Cluster's label.
   struct Parts {
     k8s::Client& client;
     KafkaControl& kafka;
@@ -55,52 +58,54 @@ class ClusterReconciler {
     resources::Options options;
     AskVersion ask_version = nullptr;
     AskTraffic ask_traffic = nullptr;
-    CopyPermits* copies = nullptr;  // who asks for it may copy at once if there are none
-    // Whether this operator leads: asked before each action of `kafka`, as `client` asks before it writes.
-    // May be empty: always.
+    CopyPermits* copies = nullptr;  // It may be null if the copies of Topics need no permits.
+    // Returns true if this operator is the elected leader. It is checked before each action in Kafka, just as
+    // `client` checks it before each write. If it is not set, acting is always allowed.
     std::function<bool()> may_act = nullptr;
   };
   explicit ClusterReconciler(Parts parts);
 
+  // Runs one reconcile pass for the Cluster `name`. Returns the delay until the next pass, nullopt if the
+  // Cluster is gone or being deleted, or the error of a failed step. Passes for one Cluster must not overlap.
   env::Task<runtime::Reconciled> Reconcile(k8s::ObjectName name);
-  // An informer has shown a change of an object that may be ours; null: it is gone.
+  // Records that an informer has delivered a change of an owned object. `meta` is null if it was deleted.
   void Seen(const k8s::Resource& resource, const k8s::ObjectName& name, const k8s::ObjectMeta* meta) {
     expected_.Seen(resource, name, meta);
   }
 
-  // For metrics.
+  // Returns the state of the rolling restarts, for metrics.
   const RollLookout& rolls() const { return rolls_; }
-  // How many steps each Cluster's plan has that are neither a matter of time nor of somebody's approval. For
-  // metrics.
+  // Returns the result of CountDue() for the plan of each Cluster, for metrics.
   std::map<k8s::ObjectName, int64_t> DueSteps() const;
-  // What was found of each Cluster last; for metrics. Gone Clusters are not in it.
+  // Returns the latest status of each existing Cluster, for metrics.
   const std::map<k8s::ObjectName, api::ClusterStatus>& statuses() const { return reporter_.statuses(); }
 
  private:
   using Ref = std::shared_ptr<const ClusterResource>;
 
-  // When a Cluster is looked at again that nothing is done with.
+  // Resync() returns the interval for an idle Cluster, and Poll() the interval while steps are pending.
   absl::Duration Resync(const Topology& topology) const;
   absl::Duration Poll(const ClusterSighting& seen) const;
-  // The world as it is now, with the plan for it.
+  // Observes the Cluster and plans its steps.
   env::Task<ClusterSighting> See(Ref cluster);
-  // Fills in the steps, and whether a roll has halted.
+  // Fills in the steps of `seen`, and whether a rolling restart has halted.
   void Plan(const ClusterResource& cluster, const LiveObjects& live, const NodeStates& nodes,
             ClusterSighting* seen);
   void PlanRestarts(const ClusterResource& cluster, const std::string& pause, ClusterSighting* seen);
-  // What ails brokers, and what is done about it.
+  // Adds the detected failures of nodes and the steps that repair them.
   void PlanHealing(const ClusterResource& cluster, const LiveObjects& live, const NodeStates& nodes,
                    ClusterSighting* seen);
-  // Replicas and leaders to where they shall be, once nothing else moves brokers about.
+  // Plans the moves of replicas and leaders. Load is only balanced while the set of brokers is stable.
   BalanceSteps PlanMoves(const ClusterResource& cluster, const ClusterSighting& seen,
                          const ConfigValues& remembered);
   env::Task<Status> WriteStatus(Ref cluster, api::ClusterStatus status);
-  // Takes those that nothing blocks, in order, until one fails; they are removed from the steps.
+  // Executes the steps that are not blocked, in order, and removes them from `seen`. It stops at the first
+  // failure unless OthersGoOn() allows it to continue.
   env::Task<Status> Act(Ref cluster, ClusterSighting* seen);
   env::Task<Status> Take(Ref cluster, std::string bootstrap, const PlannedStep& step);
   env::Task<Status> Delete(Ref cluster, std::string bootstrap, const PlannedStep& step);
   env::Task<Status> AskKafka(std::string bootstrap, std::shared_ptr<const KafkaAction> action);
-  // A restart whose permit is refused is left for later: true.
+  // Returns true, and postpones `step`, if it failed only because its restart permit was refused.
   bool HeldUp(const ClusterResource& cluster, const Status& taken, PlannedStep* step);
   env::Task<Status> CheckFree(std::string cluster_uid, const PlannedStep& step);
 
@@ -108,13 +113,13 @@ class ClusterReconciler {
   Expectations expected_;
   BrokerVersions versions_;
   BrokerTraffic traffic_;
-  std::map<k8s::ObjectName, Status> step_failures_;  // of the last attempt
+  std::map<k8s::ObjectName, Status> step_failures_;  // The result of the last attempt for each Cluster.
   RollLookout rolls_;
   StatusReporter reporter_;
   struct Health {
     HealWatch watch;
     SilentVoters silent;
-    std::string answered;  // who told of the cluster last: a broker that hangs isn't asked first
+    std::string answered;  // The broker that responded last. It is tried first, to avoid a hung one.
     int64_t due_steps = 0;
   };
   std::map<k8s::ObjectName, Health> health_;

@@ -1,4 +1,4 @@
-// A Cluster as the informer keeps it: decoded, with what is wrong with it. Plain data.
+// The decoded form of a Cluster resource, as the informer caches it.
 #pragma once
 
 #include <optional>
@@ -16,17 +16,18 @@ struct ClusterResource {
   k8s::ObjectMeta meta;
   // The spec with its omitted fields resolved (omitted_fields.h). An invalid field has its default value.
   api::ClusterSpec spec;
+  // The validation errors of the spec.
   std::vector<api::Fault> faults;
   api::RawJson stated_spec;      // The spec as it is stored in the API server.
   bool brokers_omitted = false;  // True if `stated_spec` has no `brokers`.
   api::StringPairs kept_config;  // The entries of `spec.config` that `stated_spec` no longer contains.
-  api::ClusterStatus status;     // without `autoscaling`
-  // That part of the status is written by who scales (autoscaling/broker_scaler.h), the rest by who
-  // reconciles.
+  api::ClusterStatus status;     // The status without status.autoscaling.
+  // The autoscaler (autoscaling/broker_scaler.h) owns this part of the status, and the reconciler owns the
+  // rest.
   std::optional<api::AutoscalingStatus> autoscaling;
 };
 
-// Fails only for what has no name: a spec that is wrong is told in `faults`.
+// Parses a Cluster. It fails only if the metadata is invalid. An invalid spec is reported in `faults`.
 StatusOr<ClusterResource> ReadCluster(const k8s::Json& object);
 
 }  // namespace dohle::reconcile

@@ -10,11 +10,11 @@
 namespace dohle::reconcile {
 namespace {
 
-// The broker's own key (README.md): the active controller grants it or refuses.
+// A Dohle-specific broker configuration (README.md). The active controller grants or refuses the change.
 constexpr const char* kRestartPermit = "dohle.restart.permit.until.ms";
-// Besides the time that the broker may take to stop.
+// The duration of a permit in addition to the termination grace period.
 constexpr int64_t kPermitMs = 60'000;
-constexpr int64_t kLongestPermitMs = 15 * 60'000;  // that is granted
+constexpr int64_t kLongestPermitMs = 15 * 60'000;  // The controller grants no longer permits.
 
 template <typename Action>
 bool Does(const PlannedStep& step) {
@@ -35,7 +35,7 @@ PlannedStep Election(const RollPlan& roll, const ClusterResource& cluster) {
   return step;
 }
 
-// The steps of a wave in its order, at the places that they have.
+// Sorts the steps of `wave` into the wave's order. All other steps keep their positions.
 void Order(const std::vector<NodeId>& wave, std::vector<PlannedStep>* steps) {
   const auto place = [&](const PlannedStep& step) {
     return std::find(wave.begin(), wave.end(), step.restarts) - wave.begin();

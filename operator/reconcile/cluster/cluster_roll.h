@@ -1,5 +1,5 @@
-// Between the plan of a Cluster and the plan of a roll (rolling/roll_plan.h): which of the restarts that are
-// due are taken now. Pure.
+// Pure functions that connect the rolling restart planner (rolling/roll_plan.h) to the plan of a Cluster.
+// They decide which of the pending restarts run now.
 #pragma once
 
 #include <cstdint>
@@ -15,27 +15,28 @@
 
 namespace dohle::reconcile {
 
-// The brokers of a Cluster as a roll sees them. `pods` by broker id; `changing` tells whether something was
-// done to a Pod that isn't seen yet.
+// Builds the input of PlanRoll(). `pods` must be sorted by broker ID. `changing` returns true if the operator
+// has changed a Pod and has not observed the change yet.
 std::vector<RollBroker> RollBrokers(const std::vector<PodState>& pods, const std::vector<PlannedStep>& steps,
                                     const std::function<bool(const std::string& pod)>& changing,
                                     const std::string& cluster_name);
 
 RollLimits LimitsOf(const api::ClusterSpec& spec, int32_t brokers);
 
-// Holds up the restarts that aren't the plan's turn, puts those that are into its order and gives them their
-// permits, and adds the election of leaders before all. `cluster` names what the election is told of.
-// Dedicated controllers have a roll of their own (controller_roll.h).
+// Applies `roll` to the restart steps. The steps of the current wave are put into its order and get their
+// restart permits, and all other restarts wait. Preferred leader elections are inserted at the front.
+// Dedicated controllers are skipped, because controller_roll.h handles them. `now_ms` is the wall-clock time.
 void ApplyRoll(const RollPlan& roll, const ClusterResource& cluster, int64_t now_ms,
                std::vector<PlannedStep>* steps);
 
-// Takes out of `moves` what doesn't go beside `steps`, to which the roll has been applied: replicas don't
-// move while brokers are restarted, but from those that leave (`leaving`: some do); and leaders that the roll
-// brings back aren't elected a second time.
+// Removes the steps from `moves` that conflict with the rolling restart in `steps`, to which ApplyRoll() must
+// have been applied. Replicas do not move during a rolling restart, unless brokers are being removed
+// (`leaving`). Leaders are not elected twice.
 void LeaveToRoll(const std::vector<PlannedStep>& steps, bool leaving, std::vector<PlannedStep>* moves);
 
-// Asks the active controller whether a broker or dedicated controller may be away (README.md,
-// dohle.restart.permit.until.ms).
+// Returns the request for a restart permit, with which the active controller confirms that a broker or
+// dedicated controller may stop (see dohle.restart.permit.until.ms in README.md). `now_ms` is the wall-clock
+// time.
 std::shared_ptr<const KafkaAction> RestartPermit(NodeId broker, const api::ClusterSpec& spec, int64_t now_ms);
 
 }  // namespace dohle::reconcile

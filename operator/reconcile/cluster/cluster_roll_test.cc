@@ -45,7 +45,7 @@ class ClusterRollTest : public testing::Test {
   LiveObjects live_;
 };
 
-TEST_F(ClusterRollTest, SeesWhoNeedsARestart) {
+TEST_F(ClusterRollTest, MarksBrokersThatNeedRestart) {
   const std::vector<RollBroker> brokers = Brokers();
   ASSERT_EQ(brokers.size(), 3u);
   for (const RollBroker& broker : brokers) {
@@ -55,7 +55,7 @@ TEST_F(ClusterRollTest, SeesWhoNeedsARestart) {
   for (const RollBroker& broker : Brokers()) EXPECT_FALSE(broker.restart) << broker.id.value();
 }
 
-TEST_F(ClusterRollTest, TheWaveGoesWithPermitsAndOthersWait) {
+TEST_F(ClusterRollTest, WaveGetsPermitsAndOtherRestartsWait) {
   RollPlan roll;
   roll.wave = {NodeId(0), NodeId(2)};
   roll.serves = true;
@@ -73,7 +73,7 @@ TEST_F(ClusterRollTest, TheWaveGoesWithPermitsAndOthersWait) {
             " | dohle.restart.permit.until.ms of broker 2: 1090000\n");
 }
 
-TEST_F(ClusterRollTest, TheWaveGoesInItsOrder) {
+TEST_F(ClusterRollTest, OrdersStepsLikeWave) {
   RollPlan roll;
   roll.wave = {NodeId(1), NodeId(2), NodeId(0)};
   std::vector<PlannedStep> steps = Steps();
@@ -86,7 +86,7 @@ TEST_F(ClusterRollTest, TheWaveGoesInItsOrder) {
   EXPECT_EQ(steps.size(), Steps().size());
 }
 
-TEST_F(ClusterRollTest, WhoServesNobodyNeedsNoPermit) {
+TEST_F(ClusterRollTest, NonServingBrokerNeedsNoPermit) {
   RollPlan roll;
   roll.wave = {NodeId(1)};
   roll.wave_reason = "nobody is served by it";
@@ -98,7 +98,7 @@ TEST_F(ClusterRollTest, WhoServesNobodyNeedsNoPermit) {
       << Applied(roll);
 }
 
-TEST_F(ClusterRollTest, LeadersComeBackBeforeAll) {
+TEST_F(ClusterRollTest, ElectsLeadersBeforeOtherSteps) {
   RollPlan roll;
   roll.waits = "leaders first";
   roll.leaders_to_return = {{"t", 3}, {"t", 4}};
@@ -115,8 +115,9 @@ PlannedStep Doing(KafkaAction action) {
   return step;
 }
 
-TEST_F(ClusterRollTest, LeadersComeBackOnce) {
-  cluster_ = TestCluster(kThree);  // nobody restarts: all have just come, as after a hibernation
+TEST_F(ClusterRollTest, ElectsLeadersOnlyOnce) {
+  // No broker needs a restart. All have just started, as after hibernation.
+  cluster_ = TestCluster(kThree);
   std::vector<PlannedStep> moves = {Doing(ElectPreferredLeaders{{{"t", 3}}}), Doing(ReassignPartitions{})};
   std::vector<PlannedStep> steps = Steps();
   LeaveToRoll(steps, /*leaving=*/false, &moves);
@@ -129,7 +130,7 @@ TEST_F(ClusterRollTest, LeadersComeBackOnce) {
   EXPECT_TRUE(std::holds_alternative<ReassignPartitions>(*moves[0].action));
 }
 
-TEST_F(ClusterRollTest, NothingMovesBesideRestartsButFromWhoLeaves) {
+TEST_F(ClusterRollTest, SuspendsMovesDuringRestartsUnlessDraining) {
   std::vector<PlannedStep> moves = {Doing(ElectPreferredLeaders{{{"t", 3}}}), Doing(ReassignPartitions{}),
                                     Doing(AlterConfigs{})};
   LeaveToRoll(Steps(), /*leaving=*/true, &moves);

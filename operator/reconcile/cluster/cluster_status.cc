@@ -18,15 +18,16 @@
 namespace dohle::reconcile {
 namespace {
 
-// What one condition has to say.
+// The value of one condition.
 struct Verdict {
   bool is_true = false;
   std::string_view reason;
   std::string message;
-  bool transient = false;  // Marks a problem that usually clears by itself within seconds.
+  bool transient = false;  // Marks a problem that usually clears without intervention within seconds.
 };
 
-// What nobody waits for holds nothing up, unless it says so.
+// Returns the first step that needs the user's attention. A background step only counts if it sets
+// degraded_as.
 const PlannedStep* FirstBlocked(const ClusterSighting& s) {
   const auto it = std::find_if(s.steps.begin(), s.steps.end(), [](const auto& step) {
     return step.blocked() && !step.awaited && (!step.background || !step.degraded_as.empty());
@@ -56,7 +57,7 @@ bool AllReady(const ClusterSighting& s) {
   return all(s.pods) && all(s.controllers);
 }
 
-// "3 of 3 brokers", "3 of 3 brokers and 2 of 3 controllers".
+// Returns text such as "3 of 3 brokers" or "3 of 3 brokers and 2 of 3 controllers".
 std::string HowMany(const ClusterSighting& s) {
   std::string text = fmt::format("{} of {} brokers", ReadyPods(s), s.pods.size());
   if (!s.controllers.empty())
@@ -71,7 +72,7 @@ bool UnderWay(const ClusterSighting& s) {
   });
 }
 
-// Whether replicas lag only where a broker began a short while ago: they follow by themselves.
+// Returns true if all lagging replicas are on recently started brokers, which are expected to catch up.
 bool CatchesUp(const ClusterSighting& s, int64_t now_ms) {
   constexpr int64_t kMostMs = 60'000;
   if (!s.facts_status.ok() || s.facts.under_replicated_partitions == 0 || s.cluster->spec.paused)
@@ -88,7 +89,7 @@ bool CatchesUp(const ClusterSighting& s, int64_t now_ms) {
   return std::all_of(s.topology.partitions.begin(), s.topology.partitions.end(), follows);
 }
 
-// No broker runs, and none shall.
+// Returns true if no broker is running and none should be.
 bool Stopped(const ClusterSighting& s) {
   const bool controllers = s.cluster->spec.hibernated && !s.controllers.empty();
   return s.pods.empty() && !controllers && s.cluster->faults.empty();
@@ -351,10 +352,10 @@ api::ClusterStatus StatusOf(const ClusterSighting& s, int64_t now_ms) {
   status.replicas = static_cast<int32_t>(
       std::count_if(s.pods.begin(), s.pods.end(), [](const PodState& pod) { return !pod.name.empty(); }));
   status.ready_replicas = ReadyPods(s);
-  // Of brokers alone: what scales them goes by their load.
-  const resources::Options any_options;  // labels don't depend on them
+  // The selector matches only brokers, because a HorizontalPodAutoscaler scales by their load.
+  const resources::Options any_options;  // The labels do not depend on the options.
   status.selector = resources::SelectorText({s.cluster->meta, s.cluster->spec, any_options});
-  // What is known stays known while nobody answers.
+  // Keep the last known value while the cluster is unreachable.
   status.cluster_id = s.facts_status.ok() ? s.facts.cluster_id : s.cluster->status.cluster_id;
   if (s.facts_status.ok()) {
     status.offline_partitions = s.facts.offline_partitions;

@@ -1,4 +1,4 @@
-// What a Cluster's status says of what was seen, of what will be done and of what was done. Pure.
+// Pure functions that compute the status of a Cluster from its observed state and its plan.
 #pragma once
 
 #include <cstdint>
@@ -19,36 +19,39 @@
 
 namespace dohle::reconcile {
 
+// Everything that one reconcile pass has observed and planned for a Cluster.
 struct ClusterSighting {
   const ClusterResource* cluster = nullptr;
   Formation formation;
-  std::vector<PodState> pods;         // of all brokers that run, by id; one with an empty name isn't there
-  std::vector<PodState> controllers;  // likewise, of dedicated ones
-  std::vector<PlannedStep> steps;     // that are still to be taken
-  Status facts_status;                // why `facts` are missing; kFailedPrecondition: nobody was asked
-  ClusterFacts facts;                 // if facts_status is OK; counted from `topology`
+  std::vector<PodState> pods;         // The result of BrokerPods().
+  std::vector<PodState> controllers;  // The result of ControllerPods().
+  std::vector<PlannedStep> steps;     // The steps that have not been executed yet.
+  // The result of observing the Kafka cluster. `facts` and `topology` are valid only if it is OK. It is
+  // kFailedPrecondition if no broker was ready.
+  Status facts_status;
+  ClusterFacts facts;  // The summary of `topology`.
   Topology topology;
-  std::map<NodeId, std::string> versions;  // of the Pods' programs; "" = unknown
-  std::string bootstrap;                   // who told it: "host:port"; steps of the cluster itself go there
-  std::string roll_halted;                 // why the roll that is under way has stopped; "" if it hasn't
-  std::vector<Ailment> ailments;           // of brokers, the gravest first
+  std::map<NodeId, std::string> versions;  // The version of each node, or "" if unknown.
+  std::string bootstrap;          // The "host:port" of the broker that responded. Actions are sent to it.
+  std::string roll_halted;        // The reason why the rolling restart has halted, or "" if it has not.
+  std::vector<Ailment> ailments;  // The failures that healing has detected.
   api::BalanceStatus balance;
   RemainingMoves moves;
   int64_t throttle_bytes_per_second = 0;  // The replication throttle that the operator has set, or 0.
   std::optional<Operation> operation;     // The long operation that is in progress.
-  // True until a new or woken cluster has been Ready for the first time.
+  // True until a new or resumed cluster has been Ready for the first time.
   bool starting = false;
   bool was_ready = false;  // The previous value of the Ready condition.
-  // True while a problem that usually clears by itself is too recent to be reported as Degraded.
+  // True while a problem that usually clears without intervention is too recent to be reported as Degraded.
   bool in_grace_period = false;
-  Features features;  // empty = unknown
+  Features features;  // Empty if unknown.
   api::UpgradeStatus upgrade;
-  Status step_failure;  // of the step that failed, if one did
-  RackFindings racks;   // of `pods`
+  Status step_failure;  // The error of a failed step, or OK.
+  RackFindings racks;   // The racks of `pods`.
   std::vector<api::ListenerStatus> listeners;
 };
 
-// The reasons of conditions; `kubectl wait` and alerts go by them.
+// The reasons of conditions. Scripts and alerts depend on these values.
 inline constexpr std::string_view kReasonReady = "AllBrokersReady";
 inline constexpr std::string_view kReasonServing = "Serving";
 inline constexpr std::string_view kReasonStarting = "Starting";
@@ -60,7 +63,7 @@ inline constexpr std::string_view kReasonWaiting = "WaitingForBrokers";
 inline constexpr std::string_view kReasonRollHalted = "RollHalted";
 inline constexpr std::string_view kReasonBlocked = "StepBlocked";
 inline constexpr std::string_view kReasonStepFailed = "StepFailed";
-inline constexpr std::string_view kReasonStatusRefused = "StatusRefused";  // of an event
+inline constexpr std::string_view kReasonStatusRefused = "StatusRefused";  // This is only used for an event.
 inline constexpr std::string_view kReasonVolumeFull = "VolumeFull";
 inline constexpr std::string_view kReasonResizeFailed = "VolumeResizeFailed";
 inline constexpr std::string_view kReasonUnreachable = "BrokerUnreachable";
@@ -73,9 +76,10 @@ inline constexpr std::string_view kReasonFenced = "Fenced";
 inline constexpr std::string_view kReasonAsAsked = "AsAsked";
 inline constexpr std::string_view kReasonHealthy = "Healthy";
 
-// The reason of Degraded; "" if it isn't.
+// Returns the reason of the Degraded condition, or "" if the Cluster is not degraded.
 std::string_view TroubleOf(const api::ClusterStatus& status);
-// How many are neither a matter of time nor of somebody's approval.
+// Returns the number of steps that should complete soon. It excludes long waits and blocked background steps,
+// such as those that need approval.
 int64_t CountDue(const std::vector<PlannedStep>& steps);
 
 // Returns true if the Cluster that has `status` is new, or was stopped and has not been Ready since.

@@ -37,12 +37,12 @@ std::string WhyNone(const Quorum& quorum) {
                             "dedicatedControllers, or make another Cluster";
 }
 
-// Nobody tells: it may vote.
+// A controller is assumed to be a voter while the quorum is unknown.
 bool MayVote(const Topology* topology, int32_t id) {
   return topology == nullptr || topology->quorum.voters.empty() || IsVoter(*topology, NodeId(id));
 }
 
-// Whether brokers are no controllers from here on. Only a broker that doesn't vote can do without.
+// Returns true if the brokers should run without the controller role, which requires that none is a voter.
 bool AreBrokersOnly(const Quorum& before, bool wanted, const Topology* topology) {
   if (!wanted) return false;
   if (topology == nullptr || topology->quorum.voters.empty()) return before.dedicated;
@@ -51,7 +51,8 @@ bool AreBrokersOnly(const Quorum& before, bool wanted, const Topology* topology)
                      [](const QuorumVoter& voter) { return resources::IsDedicated(voter.id.value()); });
 }
 
-// Of what there is and isn't asked for.
+// Returns the state of a controller that exists but is no longer desired, or nullopt once it has been
+// removed.
 std::optional<Member> Leaving(Member member, const Topology* topology) {
   if (member.removal == Removal::kDone) return std::nullopt;
   if (MayVote(topology, member.id)) {
@@ -96,7 +97,8 @@ void FormControllers(const ClusterResource& cluster, const LiveObjects& live, co
     member.runs = HasPod(cluster, live, id) || !ClaimGoes(cluster, live, id);
   };
   for (int32_t i = 0; i < formation->wanted_controllers; ++i) want(api::kFirstControllerId + i);
-  // Without each other they never have a leader, whatever is asked for by now.
+  // The initial voters can only elect a leader together, so they all start even if the spec has changed
+  // since.
   for (const int32_t id : quorum.founders) {
     if (!quorum.formed && resources::IsDedicated(id)) want(id);
   }
@@ -107,7 +109,7 @@ void FormControllers(const ClusterResource& cluster, const LiveObjects& live, co
   for (const auto& [id, member] : controllers) formation->controllers.push_back(member);
 }
 
-// Those that are stopped already stay so before others are stopped.
+// If the annotation names too many controllers, those that are already stopped stay stopped.
 void FenceControllers(const ClusterResource& cluster, const LiveObjects& live,
                       const std::vector<int32_t>& named, Formation* formation) {
   std::vector<Member*> fenced;
@@ -188,7 +190,8 @@ void ExplainControllers(const ClusterResource& cluster, const Formation& formati
     if (cluster.spec.hibernated) {
       step.shown.reason = "spec.hibernated is set";
     } else if (std::find(fenced.begin(), fenced.end(), id) != fenced.end()) {
-      // It votes: the others must do without it now, and the active controller has the last word.
+      // It is still a voter, so the others must form a majority, and the active controller makes the final
+      // check.
       step.shown.reason = fmt::format("the annotation {} names it", resources::kFenceAnnotation);
       step.restarts = NodeId(id);
       step.action = RestartPermit(NodeId(id), cluster.spec, now_ms);

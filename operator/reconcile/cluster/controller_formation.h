@@ -1,15 +1,14 @@
-// Which dedicated controllers a Cluster has and which of them run, and from when on brokers are no
-// controllers (spec.dedicatedControllers). Pure.
+// Determines which dedicated controllers (spec.dedicatedControllers) a Cluster has, which of them should run,
+// and when the brokers drop the controller role. All functions are pure.
 //
-// They are numbered from kFirstControllerId on without gaps, so what is asked for says which they are, and of
-// too many the last ones leave. One that leaves runs as long as it votes (voters.h takes its vote when others
-// agree without it); then its claim says that its removal is done, its Pod goes, and its claim by
-// spec.storage.scaleDownPolicy.
+// Controllers are numbered consecutively from kFirstControllerId, and those with the highest IDs are removed
+// first. A controller that is being removed keeps running while it is a voter (see voters.h). Then its claim
+// is marked as removed, its Pod is deleted, and its claim follows spec.storage.scaleDownPolicy.
 //
-// A Cluster whose brokers vote gets dedicated controllers online: they start, follow the quorum and become
-// voters, the brokers give up their votes, and once none votes the claims say that brokers are brokers only,
-// which restarts them (as a roll) in that role. Back it goes the other way round: first that brokers are
-// controllers too, and as each has been restarted it may vote.
+// A running Cluster can switch to dedicated controllers. The controllers start, catch up and become voters,
+// and the brokers leave the quorum. Once no broker is a voter, the claims record the new mode, which triggers
+// a rolling restart of the brokers without the controller role. The switch back works in the opposite order.
+// The brokers first restart with the controller role, and each can then become a voter.
 #pragma once
 
 #include <string>
@@ -21,29 +20,32 @@
 
 namespace dohle::reconcile {
 
-// Fills in the controllers, and whether brokers are controllers, of a formation whose quorum is known.
+// Sets the controllers of `formation`, and whether its brokers have the controller role. `formation->quorum`
+// must already be set. `topology` is null if the cluster could not be observed.
 void FormControllers(const ClusterResource& cluster, const LiveObjects& live, const Claimed& claimed,
                      const Topology* topology, Formation* formation);
 
-// Those that the fence annotation names don't run, as long as the others are a majority.
+// Marks the controllers in `named`, which come from the fence annotation, as not running. If the remaining
+// controllers would not be a majority, it sets Formation::fence_refusal and stops no further one.
 void FenceControllers(const ClusterResource& cluster, const LiveObjects& live,
                       const std::vector<int32_t>& named, Formation* formation);
 
-// One for each that runs or shall run, by id; with an empty name where there is none.
+// Returns one entry for each controller that has a Pod or should have one, sorted by ID. The name is empty if
+// the Pod does not exist.
 std::vector<PodState> ControllerPods(const ClusterResource& cluster, const Formation& formation,
                                      const LiveObjects& live);
 
-// Deletes the claims of those that are gone, if spec.storage.scaleDownPolicy says so.
+// Returns the steps that delete the claims of removed controllers, if spec.storage.scaleDownPolicy is Delete.
 std::vector<PlannedStep> PlanControllerClaimRemoval(const ClusterResource& cluster,
                                                     const Formation& formation, const LiveObjects& live);
 
-// What is done to Pods and claims because a controller leaves, or is fenced, says so. One that votes still
-// stops with a permit of the active controller, as one that is restarted. `topology`: null if nobody tells;
-// `now_ms`: wall clock.
+// Rewrites the generic steps for the Pods and claims of stopping controllers, so that they state the real
+// reason. A fenced controller is still a voter, so stopping it requires a restart permit. `topology` is null
+// if the cluster could not be observed. `now_ms` is the wall-clock time.
 void ExplainControllers(const ClusterResource& cluster, const Formation& formation, const Topology* topology,
                         int64_t now_ms, std::vector<PlannedStep>* steps);
 
-// What is asked for and can't be: steps that say so.
+// Returns a blocked step for each request about controllers that the operator refuses.
 std::vector<PlannedStep> RefusedControllers(const ClusterResource& cluster, const Formation& formation);
 
 }  // namespace dohle::reconcile

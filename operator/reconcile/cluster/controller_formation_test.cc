@@ -21,8 +21,8 @@ ClusterResource Of(int controllers, const std::string& more = "") {
   return TestCluster(fmt::format(R"({{"brokers":3{}{}}})", dedicated, more));
 }
 
-// "1000* 1001 1002!-": founders (*), those whose removal is done (!), those that don't run (-); then what
-// brokers are.
+// Returns text such as "1000* 1001 1002!-", followed by the role of the brokers. `*` marks an initial voter,
+// `!` a completed removal, and `-` a controller that should not run.
 std::string Controllers(const ClusterResource& cluster, const LiveObjects& live,
                         TestTopology* topology = nullptr) {
   const Formation formation = FormationOf(cluster, live, topology == nullptr ? nullptr : &**topology);
@@ -34,7 +34,7 @@ std::string Controllers(const ClusterResource& cluster, const LiveObjects& live,
   return text + (formation.quorum.dedicated ? "brokers only" : "both");
 }
 
-// With dedicated controllers that vote beside three brokers.
+// Returns a cluster with three brokers and the given voters.
 TestTopology Voting(const std::vector<int32_t>& voters) {
   std::vector<int32_t> nodes = {0, 1, 2};
   for (const int32_t id : voters) {
@@ -52,7 +52,7 @@ void Mark(LiveObjects& live, const std::string& claim, std::string_view key, con
   Store(live, k8s::kPersistentVolumeClaims, body);
 }
 
-// What a Cluster has once its quorum has been there.
+// Returns the objects of a Cluster whose quorum has formed.
 LiveObjects Formed(const ClusterResource& cluster) {
   LiveObjects live = AsAsked(cluster);
   const OwnedObjects claims = live["persistentvolumeclaims"];
@@ -75,13 +75,13 @@ std::string Steps(const ClusterResource& cluster, const LiveObjects& live, TestT
          ToText(RefusedControllers(cluster, formation));
 }
 
-TEST(ControllerFormationTest, ANewClusterBeginsWithThemAsFounders) {
+TEST(ControllerFormationTest, ControllersOfNewClusterAreInitialVoters) {
   EXPECT_EQ(Controllers(Of(3), {}), "1000* 1001* 1002* brokers only");
   EXPECT_EQ(Controllers(Of(0), {}), "both");
   const Formation formation = FormationOf(Of(3), {}, nullptr);
   for (const resources::Member& broker : formation.members) EXPECT_FALSE(broker.founder);
   EXPECT_EQ(WantedVoters(Of(3), formation), 3);
-  // What was begun is finished with the same founders, even if another number is asked for by now.
+  // The bootstrap finishes with the original voters, even if the spec has changed since.
   LiveObjects live;
   live["persistentvolumeclaims"] = AsAsked(Of(3))["persistentvolumeclaims"];
   live["persistentvolumeclaims"].erase({"ns", "data-quickstart-controller-1001"});
@@ -91,7 +91,7 @@ TEST(ControllerFormationTest, ANewClusterBeginsWithThemAsFounders) {
   EXPECT_EQ(Controllers(Of(3), live), "1000* 1001 1002* brokers only") << "it has lost its memory";
 }
 
-TEST(ControllerFormationTest, NothingIsToDoWhenAllIsAsAsked) {
+TEST(ControllerFormationTest, PlansNothingWhenClusterMatchesSpec) {
   const LiveObjects live = AsAsked(Of(3));
   TestTopology topology = Voting({1000, 1001, 1002});
   EXPECT_EQ(Steps(Of(3), live, topology), "");
@@ -102,7 +102,7 @@ TEST(ControllerFormationTest, NothingIsToDoWhenAllIsAsAsked) {
   for (const PodState& pod : BrokerPods(Of(0), AsAsked(Of(0)))) EXPECT_TRUE(pod.controller);
 }
 
-TEST(ControllerFormationTest, MoreJoinAsTheyCatchUp) {
+TEST(ControllerFormationTest, AddsVotersOnceCaughtUp) {
   LiveObjects live = AsAsked(Of(5));
   TestTopology topology = Voting({1000, 1001, 1002});
   topology->quorum.observers.push_back({NodeId(1003), TestTopology::DirectoryOf(1003), 10, 60'000});
@@ -110,7 +110,7 @@ TEST(ControllerFormationTest, MoreJoinAsTheyCatchUp) {
   EXPECT_EQ(Steps(Of(5), live, topology), "AddVoter Controller/1004: 3 of 5 voters are there\n");
 }
 
-TEST(ControllerFormationTest, OneThatLeavesGivesUpItsVoteThenItsPodThenItsClaim) {
+TEST(ControllerFormationTest, RemovesVoteThenPodThenClaim) {
   LiveObjects live = Formed(Of(3));
   TestTopology topology = Voting({1000, 1001, 1002});
   const ClusterResource one = Of(1, R"(,"storage":{"scaleDownPolicy":"Delete"})");
@@ -153,20 +153,20 @@ TEST(ControllerFormationTest, BrokersAreControllersUntilNoneVotes) {
                 .find("RestartBroker Pod/quickstart-broker-0: changed since its Pod was "
                       "made: quorum\n"),
             std::string::npos);
-  // Once a claim says so it is so, whoever tells.
+  // Once a claim records the mode, it applies even without a topology.
   Mark(live, "data-quickstart-1", resources::kDedicatedAnnotation, "true");
   EXPECT_EQ(Controllers(Of(3), live), "1000 1001 1002 brokers only");
   Mark(live, "data-quickstart-1", resources::kRemovalAnnotation, "done");
   EXPECT_EQ(Controllers(Of(3), live), "1000 1001 1002 both") << "a claim that is only kept says nothing";
 }
 
-TEST(ControllerFormationTest, BackAgainBrokersVoteAsTheyHaveBeenRestarted) {
+TEST(ControllerFormationTest, BrokersBecomeVotersAfterRestartWithControllerRole) {
   LiveObjects live = Formed(Of(3));
   TestTopology topology = Voting({1000, 1001, 1002});
   EXPECT_EQ(Controllers(Of(0), live, &topology), "1000* 1001* 1002* both");
   const Formation formation = FormationOf(Of(0), live, &*topology);
   EXPECT_EQ(k8s::FindString(DesiredObjects(Of(0), formation, live, {}).back().body, "kind"), "Pod");
-  // They run without a controller's port still.
+  // The brokers still run without a controller port.
   const auto scale = [&] {
     return ToText(PlanScale(Of(0), formation, BrokerPods(Of(0), formation, live), &*topology,
                             resources::Addressing::kDns));
@@ -176,7 +176,7 @@ TEST(ControllerFormationTest, BackAgainBrokersVoteAsTheyHaveBeenRestarted) {
   EXPECT_EQ(scale(), "AddVoter Broker/1: 0 of 3 voters are there\n");
 }
 
-TEST(ControllerFormationTest, WhatCantBeIsRefused) {
+TEST(ControllerFormationTest, RefusesDedicatedControllersForStaticQuorum) {
   LiveObjects fixed, alone;
   const ClusterResource three = Of(0), one = TestCluster(R"({"brokers":1})");
   const resources::Quorum voters{3, "AAAAAAAAQACAAAAAAAAAAQ", {}, false};
@@ -198,7 +198,7 @@ TEST(ControllerFormationTest, WhatCantBeIsRefused) {
   EXPECT_EQ(refused(three, fixed), "");
 }
 
-TEST(ControllerFormationTest, ClaimsKeepWhatCantChange) {
+TEST(ControllerFormationTest, GrowsClaimButDoesNotReplaceOnlyVolume) {
   const ClusterResource before = TestCluster(
       R"({"dedicatedControllers":{"replicas":1,"storage":{"size":"2Gi","storageClassName":"a"}}})");
   const LiveObjects live = AsAsked(before);
@@ -221,7 +221,7 @@ TEST(ControllerFormationTest, ClaimsKeepWhatCantChange) {
   }
 }
 
-TEST(ControllerFormationTest, AnotherVolumeComesAfterTheVoteHasGone) {
+TEST(ControllerFormationTest, ReplacesVolumeAfterRemovingVoter) {
   const auto sized = [](const char* size) {
     return TestCluster(
         fmt::format(R"({{"dedicatedControllers":{{"replicas":3,"storage":{{"size":"{}"}}}}}})", size));
@@ -254,11 +254,11 @@ TEST(ControllerFormationTest, AnotherVolumeComesAfterTheVoteHasGone) {
   EXPECT_TRUE(last().starts_with("DeleteClaim PersistentVolumeClaim/data-quickstart-controller-1001: "))
       << last();
   EXPECT_EQ(last().find("AddVoter"), std::string::npos);
-  // Asked for as it was: it comes back with what it has.
+  // If the change is reverted, the controller starts again on its old volume.
   EXPECT_TRUE(Steps(sized("2Gi"), live, topology).starts_with("ApplyPod Pod/quickstart-controller-1001: "));
 }
 
-TEST(ControllerFormationTest, FencesAreKeptToAMajority) {
+TEST(ControllerFormationTest, FencingPreservesMajority) {
   LiveObjects live = Formed(Of(3));
   TestTopology topology = Voting({1000, 1001, 1002});
   const auto fenced = [](const char* ids) {
@@ -278,7 +278,7 @@ TEST(ControllerFormationTest, FencesAreKeptToAMajority) {
   EXPECT_NE(Steps(fenced("1001,1002"), live, topology).find("which is no majority"), std::string::npos);
 }
 
-TEST(ControllerFormationTest, TheyGoToSleepAfterTheBrokers) {
+TEST(ControllerFormationTest, HibernatesControllersAfterBrokers) {
   LiveObjects live = AsAsked(Of(3));
   TestTopology topology = Voting({1000, 1001, 1002});
   const ClusterResource asleep = Of(3, R"(,"hibernated":true)");

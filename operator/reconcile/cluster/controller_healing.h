@@ -1,6 +1,6 @@
-// What healing (healing/heal_plan.h) sees of dedicated controllers: lost disks and Nodes are theirs as they
-// are brokers', with the quorum alone to be asked what it can do without. Whether one hangs nobody tells but
-// its own liveness probe. Pure.
+// Adds the dedicated controllers to the input of the healing planner (healing/heal_plan.h). Their lost disks
+// and Nodes are handled like those of brokers, except that only the quorum limits the repair. A hung
+// controller is left to its liveness probe.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,8 @@
 
 namespace dohle::reconcile {
 
-// `pods` as ControllerPods gives them, of the same `live`. `now_ms`: wall clock.
+// Appends the controllers to `sight->brokers`. `pods` must be the result of ControllerPods() for the same
+// `live`. `now_ms` is the wall-clock time.
 void AddControllers(const ClusterResource& cluster, const Formation& formation,
                     const std::vector<PodState>& pods, const LiveObjects& live, const NodeStates& nodes,
                     int64_t now_ms, HealSight* sight);

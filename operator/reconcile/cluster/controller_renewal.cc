@@ -39,12 +39,12 @@ api::StorageVolume VolumeOf(const api::DedicatedControllers& asked) {
   return volume;
 }
 
-// Why its volume has to be made anew; "" if it doesn't.
+// Returns why the volume must be replaced, or "" if it need not be.
 std::string WhyRenewed(const api::StorageVolume& volume, const Claim& claim) {
   return reconcile::WhyRenewed(volume, claim, SizeOf(volume, {}, claim, {}));
 }
 
-// What makes a bad moment to begin; it passes.
+// Returns a temporary reason not to start a replacement, or "" if there is none.
 std::string WhyNotNow(const Topology& topology, const Formation& formation) {
   if (!formation.quorum.dedicated) return "brokers vote still";
   const auto& voters = topology.quorum.voters;
@@ -66,7 +66,7 @@ std::string WhyHeld(const ClusterResource& cluster, const Topology* topology) {
   return topology == nullptr || topology->quorum.voters.empty() ? "no broker tells who votes" : "";
 }
 
-// The quorum's leader would take what it had on its disk for a node that has caught up.
+// Returns true if the quorum leader may still report the node's old disk as a caught-up observer.
 bool IsRemembered(const Topology* topology, int32_t id) {
   if (topology == nullptr) return true;
   const auto& observers = topology->quorum.observers;

@@ -1,10 +1,13 @@
-// Volumes of dedicated controllers: they grow with their claims, and are made anew, one controller at a time,
-// where less room or another storage class is asked for. Its vote goes first, then its Pod, then its claim;
-// it comes back under its id, catches up, and becomes a voter again before the next one goes. Nothing is
-// noted for it: who doesn't vote and has a claim that isn't as asked is the one that has begun. Pure.
+// Plans the changes to the volumes of dedicated controllers. A volume grows in place. To shrink it or to
+// change its storage class, it is replaced, one controller at a time. The controller is removed as a voter,
+// and then its Pod and its claim are deleted. It returns with the same ID, catches up and becomes a voter
+// again before the next replacement starts.
 //
-// It comes back only when the quorum's leader has missed it for kCaughtUpMs: until then its earlier disk
-// looks like one that could become a voter, and nobody would ever vote for that.
+// The claim is deleted only after the controller has been out of contact for kCaughtUpMs. Until then, the old
+// disk looks like a caught-up observer and could be added as a voter that would never vote.
+//
+// The functions are pure and store no progress. A replacement is in progress for the controller that is not a
+// voter and has an outdated claim.
 #pragma once
 
 #include <vector>
@@ -17,17 +20,18 @@
 
 namespace dohle::reconcile {
 
-// Whose volume is made anew now, and why others wait; of a formation that has its controllers.
+// Returns the controller whose volume is replaced now, and why the others wait. `formation.controllers` must
+// already be set.
 RenewalPlan ControllerRenewalsOf(const ClusterResource& cluster, const LiveObjects& live,
                                  const Topology* topology, const Formation& formation);
 
-// What is to be done for it now but for its vote (scale_steps.h), what is waited for, and who waits.
-// `topology`: null if nobody tells.
+// Returns the steps for the current replacement and for the waiting ones. The removal of the voter is planned
+// by scale_steps.h. `topology` is null if the cluster could not be observed.
 std::vector<PlannedStep> PlanControllerRenewal(const ClusterResource& cluster, const Formation& formation,
                                                const LiveObjects& live, const Topology* topology);
 
-// Puts the sizes into the desired claims of controllers. One that is there keeps its class, and doesn't
-// shrink, as claims can't.
+// Sets the sizes in the desired claims of controllers. An existing claim keeps its storage class and never
+// shrinks, because Kubernetes allows neither change.
 void SizeControllerClaims(const ClusterResource& cluster, const LiveObjects& live,
                           std::vector<DesiredObject>* desired);
 

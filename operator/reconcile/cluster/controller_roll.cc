@@ -29,7 +29,8 @@ class Planner {
     });
   }
 
-  // Who goes now; `why` tells why the others don't, `serves` whether somebody may miss it.
+  // Returns the controllers to restart now. Sets `why` to the reason why the others wait, and `serves` to
+  // true if the quorum may depend on the returned controller.
   std::vector<NodeId> Next(std::string* why, bool* serves) const {
     std::vector<NodeId> now = Unserving();
     *serves = now.empty();
@@ -79,7 +80,7 @@ class Planner {
     return pod.ready ? "" : fmt::format("controller {} isn't ready", id);
   }
 
-  // Its vote counts now: it has caught up.
+  // Returns true if `id` is a caught-up voter.
   bool Counts(NodeId id) const {
     const auto& voters = sight_.topology->quorum.voters;
     return std::any_of(voters.begin(), voters.end(), [&](const QuorumVoter& voter) {
@@ -87,7 +88,8 @@ class Planner {
     });
   }
 
-  // Why the quorum can't do without it for a moment. One or two voters can never: they go when all are there.
+  // Returns why the quorum cannot spare `id`, or "". A quorum of one or two voters never can, so its voters
+  // restart as soon as the others are caught up.
   std::string WhyMissed(NodeId id) const {
     const auto& voters = sight_.topology->quorum.voters;
     if (voters.size() > 2) return WhyNoRestart(*sight_.topology, id);
@@ -98,7 +100,8 @@ class Planner {
     return "";
   }
 
-  // Of those that aren't ready, whose new configuration may mend that.
+  // Returns the outdated controllers that are neither ready nor caught up. The new configuration may repair
+  // them.
   std::vector<NodeId> Unserving() const {
     std::vector<NodeId> unserving;
     bool any_ready = false, any_moving = false;
@@ -109,7 +112,7 @@ class Planner {
       if (!due || pod.ready || Moving(pod)) continue;
       if (sight_.topology == nullptr || !Counts(pod.broker)) unserving.push_back(pod.broker);
     }
-    // Nobody tells whom the others miss: all if none is ready, else one after the other.
+    // Without a topology, restart all of them if no controller is ready, and otherwise one at a time.
     if (sight_.topology != nullptr || unserving.empty() || !any_ready) return unserving;
     if (any_moving) return {};
     unserving.resize(1);
@@ -117,7 +120,7 @@ class Planner {
   }
 
   const ControllerRollSight& sight_;
-  std::vector<NodeId> due_;  // the active one last
+  std::vector<NodeId> due_;  // The controllers that need a restart, with the active one last.
 };
 
 }  // namespace

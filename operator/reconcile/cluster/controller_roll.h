@@ -1,8 +1,10 @@
-// The roll of dedicated controllers: one at a time, the active one last, and before the brokers, so that
-// something that keeps them from starting is found where nobody is served by it. Pure.
+// Plans the rolling restart of dedicated controllers. They restart one at a time, with the active controller
+// last. They restart before the brokers, so that a change that prevents a node from starting is detected
+// before it affects clients. The planner is pure.
 //
-// Whether the others are a majority that has caught up is asked of the topology first, so that the plan can
-// say it; then the active controller is asked for a permit, as for brokers (cluster_roll.h).
+// The planner first checks in the topology that the other voters are a caught-up majority, so that the plan
+// can explain a wait. The restart then needs a permit from the active controller, as for a broker (see
+// cluster_roll.h).
 #pragma once
 
 #include <cstdint>
@@ -20,20 +22,26 @@ namespace dohle::reconcile {
 struct ControllerRollSight {
   const api::ClusterSpec& spec;
   const Formation& formation;
-  const std::vector<PodState>& pods;          // of dedicated controllers, as ControllerPods gives them
-  const Topology* topology = nullptr;         // null: nobody tells
-  std::function<bool(NodeId)> changing;       // something was done to its Pod that isn't seen yet
-  std::string hold, pause;                    // why none that runs may go: trouble, or what comes first
-  int64_t ready_patience_ms = 0, now_ms = 0;  // wall clock
+  const std::vector<PodState>& pods;   // The result of ControllerPods().
+  const Topology* topology = nullptr;  // Null if the cluster could not be observed.
+  // Returns true if the operator has changed the node's Pod and has not observed the change yet.
+  std::function<bool(NodeId)> changing;
+  // Reasons not to restart a ready controller, or "". `hold` is a problem and is reported as a halt. `pause`
+  // is another operation that has precedence.
+  std::string hold, pause;
+  // The time for which a controller may be unready before the restart halts, and the wall-clock time.
+  int64_t ready_patience_ms = 0, now_ms = 0;
 };
 
 struct ControllerRoll {
+  // True if some controller needs a restart.
   bool under_way = false;
-  std::string pause;   // why no broker that serves is restarted meanwhile; "" if it may
-  std::string halted;  // it doesn't go on by itself until somebody mends this; "" if it does
+  std::string pause;   // The reason why ready brokers must not restart in the meantime, or "" if they may.
+  std::string halted;  // A problem that must be resolved before the restart can continue, or "".
 };
 
-// Holds up the restarts of `steps` that aren't their turn; those of controllers that leave are taken out.
+// Blocks the controller restarts in `steps` that have to wait, and adds the restart permit to the next one.
+// Restarts of controllers that are being removed are dropped.
 ControllerRoll PlanControllerRoll(const ControllerRollSight& sight, std::vector<PlannedStep>* steps);
 
 }  // namespace dohle::reconcile

@@ -20,7 +20,7 @@ class ControllerRollTest : public testing::Test {
   ControllerRollTest()
       : live_(AsAsked(TestCluster(kBefore))), topology_({0, 1, 1000, 1001, 1002}, {1000, 1001, 1002}) {}
 
-  // Who goes, why others wait, what brokers are told: "1001 | 1000 1002: why | pause | halted".
+  // Returns "restarting now | waiting | why they wait | why brokers wait | why the restart has halted".
   std::string Plan(const Topology* topology, const std::string& hold = "", const std::string& pause = "") {
     const Formation formation = FormationOf(cluster_, live_, topology);
     std::vector<PlannedStep> steps =
@@ -52,8 +52,8 @@ class ControllerRollTest : public testing::Test {
   ClusterResource cluster_ = TestCluster(kAfter);
   LiveObjects live_;
   TestTopology topology_;
-  std::map<int32_t, std::string> as_;  // not ready, with what trouble
-  int permits_ = 0;                    // that were asked for so far
+  std::map<int32_t, std::string> as_;  // The unready controllers, each with its error message.
+  int permits_ = 0;                    // The number of permits that were requested.
 };
 
 TEST_F(ControllerRollTest, OneAtATimeTheActiveOneLast) {
@@ -70,28 +70,28 @@ TEST_F(ControllerRollTest, OneAtATimeTheActiveOneLast) {
   EXPECT_EQ(Plan(&*topology_), "| |  |  | ") << "one that is away holds up nobody else";
 }
 
-TEST_F(ControllerRollTest, TheOthersAreAMajorityThatHasCaughtUp) {
+TEST_F(ControllerRollTest, RequiresCaughtUpMajority) {
   topology_.Behind(1002, 60'000);
   EXPECT_EQ(Plan(&*topology_).substr(0, 35), "| 1000 1001 1002 | it is one of 3 v");
   EXPECT_EQ(Plan(nullptr),
             "| 1000 1001 1002 | no broker tells who votes | the controllers are restarted first | ");
 }
 
-TEST_F(ControllerRollTest, AQuorumOfOneGoesWithoutForAMoment) {
+TEST_F(ControllerRollTest, RestartsSoleVoter) {
   cluster_ = TestCluster(R"({"dedicatedControllers":{"replicas":1,"resources":{"limits":{"cpu":"1"}}}})");
   live_ = AsAsked(TestCluster(R"({"dedicatedControllers":{"replicas":1}})"));
   topology_ = TestTopology({0, 1000}, {1000});
   EXPECT_EQ(Plan(&*topology_).substr(0, 6), "1000 |");
 }
 
-TEST_F(ControllerRollTest, ThoseThatArentReadyComeFirst) {
+TEST_F(ControllerRollTest, RestartsUnreadyControllersFirst) {
   as_ = {{1002, ""}};
   EXPECT_EQ(Plan(&*topology_).substr(0, 46), "| 1000 1001 1002 | controller 1002 isn't ready")
       << "it votes, whatever its probe says";
   topology_.Behind(1002, 60'000);
   EXPECT_EQ(Plan(&*topology_).substr(0, 16), "1002 | 1000 1001");
   EXPECT_EQ(permits_, 0) << "nobody misses it";
-  // Nobody tells: one after the other while one is ready, else all.
+  // Without a topology, they restart one at a time while any controller is ready, and otherwise all at once.
   EXPECT_EQ(Plan(nullptr).substr(0, 16), "1002 | 1000 1001");
   as_ = {{1001, ""}, {1002, ""}};
   EXPECT_EQ(Plan(nullptr).substr(0, 16), "1001 | 1000 1002");
@@ -99,7 +99,7 @@ TEST_F(ControllerRollTest, ThoseThatArentReadyComeFirst) {
   EXPECT_EQ(Plan(nullptr).substr(0, 17), "1000 1001 1002 | ");
 }
 
-TEST_F(ControllerRollTest, ItHaltsAndSaysWhy) {
+TEST_F(ControllerRollTest, ReportsWhyRollIsHalted) {
   as_ = {{1002, "it can't be started"}};
   EXPECT_TRUE(Plan(&*topology_).ends_with("| it can't be started"));
   as_.clear();
@@ -109,7 +109,7 @@ TEST_F(ControllerRollTest, ItHaltsAndSaysWhy) {
             "| 1000 1001 1002 | voters change | the controllers are restarted first | ");
 }
 
-TEST_F(ControllerRollTest, WhoLeavesIsntRestarted) {
+TEST_F(ControllerRollTest, DoesNotRestartControllerBeingRemoved) {
   cluster_ = TestCluster(R"({"brokers":2,"dedicatedControllers":{"replicas":1}})");
   live_ = AsAsked(TestCluster(kAfter));
   EXPECT_EQ(Plan(&*topology_).substr(0, 7), "1000 | ");

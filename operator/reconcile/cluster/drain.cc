@@ -16,7 +16,7 @@ namespace {
 struct Place {
   std::string rack;
   int64_t replicas = 0;
-  std::optional<int64_t> room_bytes;  // nothing: unknown, so there is no limit
+  std::optional<int64_t> room_bytes;  // It is nullopt if unknown, which means no limit.
 };
 using Places = std::map<NodeId, Place>;
 
@@ -35,7 +35,7 @@ Places PlacesOf(const Topology& topology, const std::vector<NodeId>& leaving) {
       const auto place = places.find(id);
       if (place == places.end()) continue;
       ++place->second.replicas;
-      // It is on its way.
+      // Reserve space for a replica that is still being copied.
       if (place->second.room_bytes && Has(partition.adding, id)) *place->second.room_bytes -= partition.bytes;
     }
   }
@@ -43,7 +43,7 @@ Places PlacesOf(const Topology& topology, const std::vector<NodeId>& leaving) {
 }
 
 struct Choice {
-  NodeId broker = kNoNode;  // kNoNode: nobody is left
+  NodeId broker = kNoNode;  // kNoNode if no broker is eligible.
   bool lacked_room = false;
 };
 

@@ -1,4 +1,5 @@
-// Where the replicas of brokers that are to be emptied go. Pure.
+// Pure functions that choose destinations for the replicas of a broker whose volumes are being replaced.
+// Brokers that are removed permanently are drained by the balance planner instead (balance_steps.h).
 #pragma once
 
 #include <cstddef>
@@ -10,20 +11,21 @@
 
 namespace dohle::reconcile {
 
-// Partitions that are moved at the same time.
+// The maximum number of partitions that are reassigned at once.
 inline constexpr size_t kMovesAtOnce = 50;
 
 struct Drain {
   std::vector<ReassignPartitions::Move> moves;
-  std::string no_room_for;  // a partition that no broker's disk takes that could have it; "" if there is none
+  std::string no_room_for;  // A partition that fits on no eligible broker's disk, or "" if there is none.
 };
 
-// The next moves off `leaving`: each replica to the broker with the fewest that has none of that partition
-// and room for it, in another rack than the others if there is one. Brokers that are fenced or cordoned get
-// none. Partitions that are moved already count into kMovesAtOnce.
+// Returns the next moves off the brokers in `leaving`. Each replica goes to a broker that has room and no
+// replica of that partition. Brokers in an unused rack are preferred, and then those with the fewest
+// replicas. Fenced and cordoned brokers receive nothing. Reassignments in progress count towards
+// kMovesAtOnce.
 Drain MovesOff(const Topology& topology, const std::vector<NodeId>& leaving);
 
-// Moves under way that lead onto `leaving`, to be cancelled.
+// Returns cancellations for the reassignments that are adding replicas to the brokers in `leaving`.
 std::vector<ReassignPartitions::Move> MovesOnto(const Topology& topology, const std::vector<NodeId>& leaving);
 
 }  // namespace dohle::reconcile

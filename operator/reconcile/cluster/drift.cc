@@ -19,7 +19,7 @@ bool Empty(const Json& value) {
   return (value.is_object() || value.is_array()) && value.empty();
 }
 
-// The field that names the elements of a list, if all have one.
+// Returns the field that identifies the elements of `list`, or null if they do not all have one.
 const char* NamingField(const Json& list) {
   for (const char* field : kNamingFields) {
     bool all = true;
@@ -52,7 +52,7 @@ bool SameScalar(const Json& desired, const Json& live) {
 
 class Comparison {
  public:
-  // True if `live` has all of `desired`; else path_ tells where not.
+  // Returns true if `live` contains everything in `desired`. Otherwise path() returns the first difference.
   bool Covers(const Json& desired, const Json& live, const std::string& path) {
     if (desired.is_object() && live.is_object()) return ObjectCovers(desired, live, path);
     if (desired.is_array() && live.is_array()) return ListCovers(desired, live, path);
@@ -80,7 +80,8 @@ class Comparison {
     return true;
   }
   bool ListCovers(const Json& desired, const Json& live, const std::string& path) {
-    if (desired == live) return true;  // also where names aren't unique, as with tolerations
+    // This also covers lists whose keys are not unique, such as tolerations.
+    if (desired == live) return true;
     if (const char* field = NamingField(desired)) {
       for (const Json& element : desired) {
         const auto& name = element.at(field).get_ref<const std::string&>();

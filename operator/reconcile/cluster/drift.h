@@ -1,7 +1,8 @@
-// Does an object have what we want of it? Pure.
+// Detects drift between a desired Kubernetes object and the existing one.
 //
-// Server-side apply would answer that too, but at the price of a request for each object and turn. What the
-// server adds of its own (defaults, status, other managers' fields and list elements) is no difference.
+// Server-side apply could detect it too, but would cost one request for each object in each reconcile pass.
+// Additions by the server or other managers, such as defaults, the status and extra list elements, are not
+// drift.
 #pragma once
 
 #include <optional>
@@ -11,9 +12,10 @@
 
 namespace dohle::reconcile {
 
-// The path of the first field of `desired` that `live` lacks or has with another value
-// ("spec.ports[kafka].port"); nothing if it has them all. List elements are matched by what names them (name,
-// mountPath, uid, key), else one by one. Quantities are compared by value, and what is empty may be missing.
+// Returns the path of the first field of `desired` that is missing from `live` or has another value, such as
+// "spec.ports[kafka].port". Returns nullopt if there is none. List elements are matched by `name`,
+// `mountPath`, `uid` or `key`, and otherwise by position. Quantities are compared by value, and an empty
+// field may be missing.
 std::optional<std::string> FirstDifference(const k8s::Json& desired, const k8s::Json& live);
 
 }  // namespace dohle::reconcile

@@ -1,5 +1,7 @@
-// What was done and not yet seen: an informer's copy lags behind what the API server has answered, and a plan
-// made from the old copy would do things twice. One executor.
+// Tracks the writes that the informers have not delivered yet. An informer's cache lags behind the API
+// server, and a plan that is based on the stale cache would repeat steps.
+//
+// Expectations is not thread-safe. It must be used on one executor.
 #pragma once
 
 #include <cstdint>
@@ -14,22 +16,24 @@
 
 namespace dohle::reconcile {
 
-// A watch that hasn't shown a change after this long is taken for lost: the step is planned again.
+// If a write does not appear within this time, its watch event is assumed to be lost, and the step may run
+// again.
 inline constexpr absl::Duration kExpectationPatience = absl::Seconds(10);
 
 class Expectations {
  public:
+  // `clock` must outlive this object.
   explicit Expectations(const env::Clock& clock) : clock_(clock) {}
 
-  // The API server has answered: the object has this version now; kGone: it is gone, or being deleted. The
-  // informer may have shown that before the answer came.
+  // Records that a write has given the object the resource version `version`. Pass kGone after a deletion.
+  // Nothing is recorded if the informer has already delivered the change.
   void Expect(const k8s::Resource& resource, const k8s::ObjectName& name, const std::string& version) {
     const Key key{std::string(resource.plural), name};
     const auto shown = shown_.find(key);
     if (Reaches(shown == shown_.end() ? kGone : shown->second, version)) return;
     pending_[key] = {version, clock_.Now() + kExpectationPatience};
   }
-  // The informer has shown a change of it; null: it is gone.
+  // Records a change that the informer has delivered. `meta` is null if the object was deleted.
   void Seen(const k8s::Resource& resource, const k8s::ObjectName& name, const k8s::ObjectMeta* meta) {
     const Key key{std::string(resource.plural), name};
     const std::string version = meta == nullptr || meta->deleting() ? kGone : meta->resource_version;
@@ -42,11 +46,13 @@ class Expectations {
     if (pending != pending_.end() && (version == kGone || Reaches(version, pending->second.version)))
       pending_.erase(pending);
   }
+  // Returns true if a recent write to the object has not appeared in the cache yet.
   bool Pending(const k8s::Resource& resource, const k8s::ObjectName& name) const {
     const auto it = pending_.find({std::string(resource.plural), name});
     return it != pending_.end() && clock_.Now() < it->second.until;
   }
 
+  // The version of an object that was deleted or is being deleted.
   inline static const std::string kGone;
 
  private:
@@ -56,7 +62,7 @@ class Expectations {
     env::MonotonicTime until;
   };
 
-  // Versions of one resource grow (KEP-5504); of what isn't a number only equality is known.
+  // Numeric resource versions increase (KEP-5504). Other values can only be compared for equality.
   static bool Reaches(const std::string& shown, const std::string& awaited) {
     uint64_t has = 0, needs = 0;
     if (absl::SimpleAtoi(shown, &has) && absl::SimpleAtoi(awaited, &needs)) return has >= needs;
@@ -64,7 +70,7 @@ class Expectations {
   }
 
   const env::Clock& clock_;
-  absl::flat_hash_map<Key, std::string> shown_;  // as the informers have it
+  absl::flat_hash_map<Key, std::string> shown_;  // The versions in the informers' caches.
   absl::flat_hash_map<Key, Awaited> pending_;
 };
 

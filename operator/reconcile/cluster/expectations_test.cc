@@ -24,26 +24,26 @@ class ExpectationsTest : public testing::Test {
   Expectations expected_{world_.AddNode("operator").env().clock};
 };
 
-TEST_F(ExpectationsTest, WaitsForWhatWasAnswered) {
+TEST_F(ExpectationsTest, WaitsForWrittenVersion) {
   Show("5");
   Answer("7");
   EXPECT_TRUE(pending());
-  Show("6");  // somebody else's change before
+  Show("6");  // This is an earlier change by another client.
   EXPECT_TRUE(pending());
   Show("7");
   EXPECT_FALSE(pending());
 }
 
-TEST_F(ExpectationsTest, WhatWasShownBeforeTheAnswerIsNotWaitedFor) {
+TEST_F(ExpectationsTest, DoesNotWaitIfWatchEventCameFirst) {
   Show("7");
   Answer("7");
   EXPECT_FALSE(pending());
-  Show("10");  // the scheduler was faster than the answer
+  Show("10");  // The scheduler's change arrives before the response.
   Answer("9");
   EXPECT_FALSE(pending());
 }
 
-TEST_F(ExpectationsTest, ANewListMayShowMore) {
+TEST_F(ExpectationsTest, AcceptsLaterVersion) {
   Answer("9");
   Show("10");
   EXPECT_FALSE(pending());
@@ -59,7 +59,7 @@ TEST_F(ExpectationsTest, ADeletionIsSeenOnceItIsUnderWay) {
   EXPECT_FALSE(pending());
 }
 
-TEST_F(ExpectationsTest, WhoIsGoneIsNotWaitedFor) {
+TEST_F(ExpectationsTest, DoesNotWaitForDeletedObject) {
   Answer("7");
   EXPECT_TRUE(pending());
   ShowGone();

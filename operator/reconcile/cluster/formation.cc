@@ -31,7 +31,8 @@ void AddMissing(const ClusterResource& cluster, const Claimed& data, const Quoru
     added.id = id;
     added.founder = added.founder || founder;
   };
-  // Without each other they never have a leader, however many brokers are asked for by now.
+  // The initial voters can only elect a leader together, so they all start even if the spec has changed
+  // since.
   if (!quorum.formed) {
     for (const int32_t id : quorum.founders) {
       if (!resources::IsDedicated(id)) add(id, true);
@@ -39,13 +40,14 @@ void AddMissing(const ClusterResource& cluster, const Claimed& data, const Quoru
   }
   const auto asked = static_cast<size_t>(cluster.spec.brokers);
   if (topology != nullptr) {
-    // Its volumes are being made anew: another that came meanwhile doesn't take its place.
+    // A registered broker without claims is having its volumes replaced. A newer broker must not take its
+    // place.
     for (const BrokerPlace& broker : topology->brokers) {
       if (broker.id.value() < cluster.spec.brokers && !data.brokers.contains(broker.id.value()))
         add(broker.id.value(), false);
     }
-    // One whose claims were lost comes back under its id, for what it held is assigned to that; even if it
-    // is to leave then.
+    // A broker whose claims were lost must return with its old ID, because replicas are assigned to that ID.
+    // This holds even if it is about to be removed.
     for (const BrokerPlace& broker : topology->brokers) {
       if (ReplicasOn(*topology, broker.id) > 0) add(broker.id.value(), false);
     }
@@ -53,7 +55,7 @@ void AddMissing(const ClusterResource& cluster, const Claimed& data, const Quoru
   for (int32_t id = 0; members->size() < asked; ++id) add(id, false);
 }
 
-// The ids that go, of more than there shall be.
+// Returns the IDs of the brokers to remove if there are more than the spec asks for.
 std::vector<int32_t> Surplus(const ClusterResource& cluster, const std::map<int32_t, Member>& members) {
   const auto asked = static_cast<size_t>(cluster.spec.brokers);
   std::vector<int32_t> order =
@@ -68,7 +70,7 @@ std::vector<int32_t> Surplus(const ClusterResource& cluster, const std::map<int3
   return going;
 }
 
-// Why those can't go; "" if they can.
+// Returns why the brokers in `going` cannot be removed, or "" if they can.
 std::string WhyTheyStay(const api::ClusterSpec& spec, const std::vector<int32_t>& going, const Quorum& quorum,
                         size_t there, const Topology* topology) {
   if (!quorum.dynamic()) {
@@ -99,7 +101,7 @@ std::string WhyTheyStay(const api::ClusterSpec& spec, const std::vector<int32_t>
       topology->topics[widest->topic].name, widest->replicas.size() - widest->removing.size(), left, there);
 }
 
-// How far its removal is from here on. `has_pod`: there is a Pod of it.
+// Returns the next removal state of `member`.
 Removal NextRemoval(const Member& member, bool leaves, bool has_pod, const Topology* topology) {
   const NodeId id(member.id);
   switch (member.removal) {
@@ -110,12 +112,13 @@ Removal NextRemoval(const Member& member, bool leaves, bool has_pod, const Topol
       if (leaves) return IsEmpty(*topology, id) ? Removal::kStopping : Removal::kDraining;
       return IsClosed(*topology, id) ? Removal::kDraining : Removal::kNone;
     case Removal::kStopping:
-      // What was placed there before everybody knew that it is closed moves away first.
+      // Replicas may have been assigned before the controller learned of the cordon. They must move away
+      // first.
       if (!leaves || (topology != nullptr && !IsEmpty(*topology, id))) return Removal::kDraining;
       return topology != nullptr && !has_pod && FindBroker(*topology, id) == nullptr ? Removal::kDone
                                                                                      : Removal::kStopping;
     case Removal::kDone:
-      return Removal::kNone;  // it is needed again
+      return Removal::kNone;  // The broker's ID is needed again.
   }
   return member.removal;
 }
@@ -143,8 +146,8 @@ void ChooseRenewal(const ClusterResource& cluster, const LiveObjects& live,
   formation->renewals = RenewalsOf(cluster, live, all, topology, hold);
 }
 
-// Those that follow first, then those that vote, the active controller last: what stops later has somebody
-// to agree with as long as can be. Without anybody who tells, all.
+// Stops the observers first, then the voters, and the active controller last, so that the quorum stays
+// available for as many controlled shutdowns as possible. Without a topology, all brokers stop at once.
 void Hibernate(const ClusterResource& cluster, const LiveObjects& live, const Topology* topology,
                Formation* formation) {
   std::vector<int32_t> followers, voters;
@@ -168,13 +171,13 @@ void Hibernate(const ClusterResource& cluster, const LiveObjects& live, const To
   for (const int32_t id : voters) {
     if (voters.size() > 1 && id == leader) continue;
     stop(id);
-    // A majority of them must agree that the others leave.
+    // Stop one voter at a time while the remaining ones still form a majority.
     if (topology != nullptr && voters.size() > topology->quorum.voters.size() / 2 + 1) return;
   }
 }
 
-// Brokers first, as they say goodbye to the active controller; then all at once, as nobody is left that
-// tells.
+// The controllers stop after all brokers, whose controlled shutdown needs the active controller. They then
+// stop at once, because no broker is left to report the state of the quorum.
 void HibernateControllers(const ClusterResource& cluster, const LiveObjects& live, Formation* formation) {
   const auto& brokers = formation->members;
   const bool all_gone = std::none_of(brokers.begin(), brokers.end(),
@@ -195,7 +198,7 @@ void Fence(const ClusterResource& cluster, const LiveObjects& live, Formation* f
   FenceControllers(cluster, live, ids, formation);
 }
 
-// One that votes no more is stopped.
+// The controller whose volume is being replaced stops as soon as it is no longer a voter.
 void ChooseControllerRenewal(const ClusterResource& cluster, const LiveObjects& live,
                              const Topology* topology, Formation* formation) {
   formation->controller_renewals = ControllerRenewalsOf(cluster, live, topology, *formation);
@@ -224,7 +227,7 @@ Formation OfNewCluster(const ClusterResource& cluster) {
   return formation;
 }
 
-// One that is alone stays so: it has no address at which others could reach it as a controller.
+// A standalone broker cannot be joined by others, because it has no controller address that they could reach.
 Formation OfStandalone(const ClusterResource& cluster, const Claimed& data) {
   Formation formation;
   formation.members.push_back(data.brokers.begin()->second);
@@ -265,8 +268,8 @@ Formation FormationOf(const ClusterResource& cluster, const LiveObjects& live, c
     if (!formation.leaving.empty())
       formation.refusal =
           WhyTheyStay(cluster.spec, formation.leaving, formation.quorum, members.size(), topology);
-    // What is stopping and holds nothing can go whatever the others hold. One that stops for new volumes may
-    // hold something.
+    // A stopping broker that is empty can be removed despite the refusal. A broker that is stopping for a
+    // volume replacement may still hold replicas.
     if (!formation.refusal.empty()) {
       std::erase_if(formation.leaving, [&](int32_t id) {
         const bool holds = topology != nullptr && !IsEmpty(*topology, NodeId(id));

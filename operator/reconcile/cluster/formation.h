@@ -1,19 +1,19 @@
-// Which brokers a Cluster has, which of them run and which quorum they form: what is asked for, as far as the
-// data that is there and what it is used for allow it. Pure.
+// Computes the membership of a Cluster: which brokers it has, which of them should run, and which quorum they
+// form. The result follows the spec as far as the existing data and its use allow. All functions are pure.
+// Dedicated controllers are covered by controller_formation.h.
 //
-// A claim that bears a broker's id says that there is that broker, but for those whose removal is done. New
-// brokers get the lowest ids that are free. Of too many those go first that the annotation
-// dohle.dev/remove-brokers of the Cluster names, then those with the highest ids. What was begun is found
-// again in the claims' removal annotation (resources/member.h), so that it goes on after a restart of the
-// operator and is undone when the brokers are wanted after all:
+// A broker exists if a claim carries its ID, unless the claim is marked as removed. New brokers get the
+// lowest free IDs. When scaling in, the brokers in the Cluster's annotation dohle.dev/remove-brokers are
+// removed first, and then those with the highest IDs.
 //
-//   none -> draining      it is leaving, and nothing forbids it
-//   draining -> stopping  it is cordoned, holds no replica and doesn't vote
-//   stopping -> done      its Pod is gone and the cluster has forgotten it
-//   draining -> none      it isn't leaving any more and takes replicas again
-//   stopping -> draining  the same, later
-//
-// Dedicated controllers: controller_formation.h.
+// The progress of a removal is stored in the claims' removal annotation (resources/member.h). It therefore
+// continues after a restart of the operator, and it is undone if the broker is wanted again. The transitions
+// are:
+// - none -> draining: The broker should be removed, and nothing forbids that.
+// - draining -> stopping: The broker is cordoned, holds no replicas and is not a voter.
+// - stopping -> done: Its Pod is gone, and it has been unregistered.
+// - stopping -> draining: The removal was cancelled, or the broker has received a replica after all.
+// - draining -> none: The removal was cancelled, and the broker accepts replicas again.
 #pragma once
 
 #include <cstdint>
@@ -31,34 +31,40 @@
 namespace dohle::reconcile {
 
 struct Formation {
-  std::vector<resources::Member> members;  // by id; none whose removal is done
-  std::vector<int32_t> leaving;            // of them: those that are wanted no more, and may go
-  std::vector<int32_t> fenced;             // of them: those that shall be stopped by annotation
+  // The brokers, sorted by ID, without those removed in earlier passes.
+  std::vector<resources::Member> members;
+  std::vector<int32_t> leaving;  // The members that are being removed.
+  std::vector<int32_t> fenced;   // The members that the fence annotation stops.
   resources::Quorum quorum;
-  std::vector<resources::Member> controllers;  // dedicated ones, by id; also those that leave
-  int32_t wanted_controllers = 0;              // of them stay and vote; 0: brokers vote
-  std::string controllers_refusal;             // likewise `refusal`, of the dedicated controllers
-  std::vector<int32_t> fenced_controllers;     // of them: those that shall be stopped by annotation
-  std::string fence_refusal;                   // a sentence: why not all that it names are; "" if they are
-  RenewalPlan controller_renewals;             // of the dedicated controllers (controller_renewal.h)
-  RenewalPlan renewals;                        // whose volumes are made anew (renewal_steps.h)
-  std::string refusal;  // a sentence: why there aren't as many brokers as are asked for; "" if there are
+  // The dedicated controllers, sorted by ID, including those that are being removed.
+  std::vector<resources::Member> controllers;
+  int32_t wanted_controllers = 0;           // The desired number of them, or 0 if the brokers vote.
+  std::string controllers_refusal;          // The reason why dedicated controllers are refused, or "".
+  std::vector<int32_t> fenced_controllers;  // The controllers that the fence annotation stops.
+  std::string fence_refusal;  // The reason why not all controllers in that annotation are stopped, or "".
+  RenewalPlan controller_renewals;  // The volume replacements of controllers (controller_renewal.h).
+  RenewalPlan renewals;             // The volume replacements of brokers (renewal_steps.h).
+  std::string refusal;  // The reason why the number of brokers cannot follow the spec, or "" if it can.
 
+  // Returns the broker `id`, or null if it is not a member.
   const resources::Member* Find(int32_t id) const;
-  // It is to be emptied: for good, or to get its volumes anew.
+  // Returns true if the broker must be drained, either for its removal or to replace its volumes.
   bool Leaves(int32_t id) const;
-  // It is a dedicated controller that is wanted.
+  // Returns true if `id` is one of the desired dedicated controllers.
   bool StaysController(int32_t id) const;
+  // Returns true if the volumes of broker `id` are being replaced.
   bool Renewed(int32_t id) const { return renewals.broker == id; }
 };
 
-// `topology`: null if nobody tells what there is; nothing that is running is then taken away.
+// Returns the membership of `cluster`. `topology` is null if the cluster could not be observed. In that case
+// no removal of a running node starts or advances.
 Formation FormationOf(const ClusterResource& cluster, const LiveObjects& live, const Topology* topology);
 
-// How many brokers, or dedicated controllers, shall vote once everything is as asked.
+// Returns the number of voters that the metadata quorum should have. Brokers that are being removed and a
+// controller whose volume is being replaced do not count.
 int32_t WantedVoters(const ClusterResource& cluster, const Formation& formation);
 
-// What stands in the plan for a refusal.
+// Returns the blocked step that reports Formation::refusal in status.plan.
 PlannedStep RefusedScaling(const ClusterResource& cluster, const Formation& formation);
 
 }  // namespace dohle::reconcile

@@ -20,7 +20,8 @@ ClusterResource Of(int brokers, const std::string& more = "", const k8s::StringP
   return cluster;
 }
 
-// "0 1* 2!draining 3-": who is a founder (*), what is said of its removal, who doesn't run (-).
+// Returns text such as "0 1* 2!draining 3-". `*` marks an initial voter, `!` precedes the removal state, and
+// `-` marks a broker that should not run.
 std::string Members(const Formation& formation) {
   std::string text;
   for (const resources::Member& member : formation.members) {
@@ -35,7 +36,7 @@ std::string MembersOf(const ClusterResource& cluster, const LiveObjects& live,
   return Members(FormationOf(cluster, live, topology == nullptr ? nullptr : &**topology));
 }
 
-// A claim with another annotation.
+// Sets an annotation on the claim of broker `id`.
 void Mark(LiveObjects& live, int32_t id, std::string_view key, const std::string& value) {
   const std::string name = resources::ClaimName("data", "quickstart", id);
   k8s::Json body = *live["persistentvolumeclaims"].at({"ns", name})->body;
@@ -49,7 +50,7 @@ void RemovePod(LiveObjects& live, int32_t id) {
   live["pods"].erase({"ns", resources::PodName("quickstart", id)});
 }
 
-TEST(FormationTest, ANewClusterIsAsAskedWithFounders) {
+TEST(FormationTest, NewClusterFollowsSpecWithInitialVoters) {
   EXPECT_EQ(MembersOf(Of(1), {}), "0*");
   EXPECT_EQ(MembersOf(Of(2), {}), "0* 1");
   EXPECT_EQ(MembersOf(Of(4), {}), "0* 1* 2* 3");
@@ -58,18 +59,18 @@ TEST(FormationTest, ANewClusterIsAsAskedWithFounders) {
   EXPECT_EQ(FormationOf(Of(3), {}, nullptr).quorum, resources::NewQuorum("cluster-uid", 3));
 }
 
-TEST(FormationTest, WhatWasBegunIsFinishedWithTheSameFounders) {
+TEST(FormationTest, BootstrapFinishesWithSameInitialVoters) {
   LiveObjects live;
   live["persistentvolumeclaims"] = AsAsked(Of(3))["persistentvolumeclaims"];
   live["persistentvolumeclaims"].erase({"ns", "data-quickstart-1"});
   EXPECT_EQ(MembersOf(Of(3), live), "0* 1* 2*");
   EXPECT_EQ(FormationOf(Of(3), live, nullptr).quorum, resources::NewQuorum("cluster-uid", 3));
-  // Even if by now fewer are asked for.
+  // This holds even if the spec now asks for fewer brokers.
   EXPECT_EQ(MembersOf(Of(1), live), "0* 1* 2*");
 }
 
-// It would vote again under the same directory id.
-TEST(FormationTest, OnceFormedALostClaimIsNoFounders) {
+// As an initial voter, the broker would vote again under its old directory ID.
+TEST(FormationTest, LostClaimIsNoInitialVoterOnceQuorumHasFormed) {
   LiveObjects live = AsAsked(Of(3));
   live["persistentvolumeclaims"].erase({"ns", "data-quickstart-1"});
   ClusterResource formed = Of(3);
@@ -81,7 +82,7 @@ TEST(FormationTest, OnceFormedALostClaimIsNoFounders) {
   EXPECT_EQ(MembersOf(Of(3), live), "0* 1 2*");
 }
 
-TEST(FormationTest, TheQuorumComesBackWithTheData) {
+TEST(FormationTest, RecoversQuorumFromClaims) {
   LiveObjects live;
   live["persistentvolumeclaims"] = AsAsked(Of(3))["persistentvolumeclaims"];
   ClusterResource again = Of(3);
@@ -95,8 +96,8 @@ TEST(FormationTest, TheQuorumComesBackWithTheData) {
   EXPECT_EQ(FormationOf(again, deleted, nullptr).quorum, resources::NewQuorum("another", 3));
 }
 
-// As its volumes are made anew, while somebody asks for one more broker and thinks better of it.
-TEST(FormationTest, NobodyTakesThePlaceOfOneWhoseClaimsAreAway) {
+// The user adds a broker and reverts that while the volumes of another broker are being replaced.
+TEST(FormationTest, KeepsBrokerWhoseClaimsAreBeingReplaced) {
   LiveObjects live = AsAsked(Of(4));
   Mark(live, 0, resources::kFormedAnnotation, "true");
   live["persistentvolumeclaims"].erase({"ns", "data-quickstart-1"});
@@ -104,8 +105,8 @@ TEST(FormationTest, NobodyTakesThePlaceOfOneWhoseClaimsAreAway) {
   EXPECT_EQ(FormationOf(Of(3), live, &*topology).leaving, std::vector<int32_t>{3});
 }
 
-// Kubernetes keeps a claim that is deleted as long as a Pod uses it: its broker goes on, and so does all that
-// the claim says of it.
+// Kubernetes keeps a deleted claim while a Pod uses it, so the broker and the claim's annotations still
+// count.
 TEST(FormationTest, AClaimDeletedUnderItsBrokerStillCounts) {
   LiveObjects live = AsAsked(Of(3));
   ClusterResource formed = Of(3);
@@ -124,11 +125,11 @@ TEST(FormationTest, NewBrokersGetTheLowestFreeIds) {
   EXPECT_EQ(MembersOf(Of(6), live), "0* 1* 2* 3 4 5");
   MarkRemoval(live, 1, "done");
   EXPECT_EQ(MembersOf(Of(3), live), "0* 2* 3");
-  // Whose claim was kept takes it up again; its founding is over.
+  // A broker with a retained claim uses it again.
   EXPECT_EQ(MembersOf(Of(5), live), "0* 1* 2* 3 4");
 }
 
-TEST(FormationTest, WhoseClaimWasLostComesBackUnderItsId) {
+TEST(FormationTest, BrokerWithLostClaimKeepsItsId) {
   LiveObjects live = AsAsked(Of(4));
   Mark(live, 1, resources::kFormedAnnotation, "true");
   MarkRemoval(live, 0, "done");
@@ -138,8 +139,8 @@ TEST(FormationTest, WhoseClaimWasLostComesBackUnderItsId) {
   EXPECT_EQ(MembersOf(Of(3), live, &topology), "1* 2 3");
 }
 
-// A scale-in that is refused, or has begun, while its volumes are away.
-TEST(FormationTest, WhoseClaimWasLostComesBackThoughFewerAreAskedFor) {
+// The claims are lost while a scale-in is in progress or refused.
+TEST(FormationTest, BrokerWithLostClaimReturnsDuringScaleIn) {
   LiveObjects live = AsAsked(Of(4));
   Mark(live, 0, resources::kFormedAnnotation, "true");
   live["persistentvolumeclaims"].erase({"ns", "data-quickstart-3"});
@@ -152,7 +153,7 @@ TEST(FormationTest, WhoseClaimWasLostComesBackThoughFewerAreAskedFor) {
   EXPECT_NE(refused.refusal, "");
 }
 
-TEST(FormationTest, TheHighestIdsGoFirstOrThoseThatAreNamed) {
+TEST(FormationTest, RemovesNamedBrokersThenHighestIds) {
   const LiveObjects live = AsAsked(Of(5));
   TestTopology topology({0, 1, 2, 3, 4}, {0, 1, 2});
   EXPECT_EQ(MembersOf(Of(3), live, &topology), "0* 1* 2* 3!draining 4!draining");
@@ -162,7 +163,7 @@ TEST(FormationTest, TheHighestIdsGoFirstOrThoseThatAreNamed) {
   EXPECT_EQ(MembersOf(Of(5, "", named), live, &topology), "0* 1* 2* 3 4");
 }
 
-TEST(FormationTest, NothingLeavesWhileReplicationFactorsForbidIt) {
+TEST(FormationTest, RefusesScaleInBelowReplicationFactor) {
   const LiveObjects live = AsAsked(Of(4));
   TestTopology topology({0, 1, 2, 3}, {0, 1, 2});
   topology.Topic("t", {{0, 1, 2}});
@@ -206,7 +207,7 @@ TEST(FormationTest, ARemovalGoesStepByStep) {
   EXPECT_EQ(now(4), "0* 1* 2* 3");
 }
 
-TEST(FormationTest, ARemovalIsTakenBackAtAnyTime) {
+TEST(FormationTest, RemovalCanBeCancelledAtAnyTime) {
   LiveObjects live = AsAsked(Of(4));
   TestTopology topology({0, 1, 2, 3}, {0, 1, 2});
   topology.Cordon(3);
@@ -220,13 +221,13 @@ TEST(FormationTest, ARemovalIsTakenBackAtAnyTime) {
   EXPECT_EQ(wanted(), "0* 1* 2* 3");
   const Formation formation = FormationOf(Of(4), live, &*topology);
   EXPECT_TRUE(formation.Find(3)->marked) << "the claim's annotation is taken back";
-  // Or forbidden half-way: a topic came meanwhile.
+  // A topic that is created during the removal can also cancel it.
   topology.Topic("t", {{0, 1, 2, 3}});
   EXPECT_EQ(MembersOf(Of(3), live, &topology), "0* 1* 2* 3");
 }
 
-// Placed before the controller knew of the cordon.
-TEST(FormationTest, WhatCameLateMovesAwayFirst) {
+// The replica was assigned before the controller learned of the cordon.
+TEST(FormationTest, DrainsLateReplicaBeforeStopping) {
   LiveObjects live = AsAsked(Of(4));
   TestTopology topology({0, 1, 2, 3}, {0, 1, 2});
   topology.Cordon(3).Topic("late", {{3}});
@@ -256,7 +257,7 @@ TEST(FormationTest, HibernationEndsWithTheController) {
   EXPECT_EQ(MembersOf(Of(5), live), "0* 1* 2* 3 4");
 }
 
-// Made by an older operator.
+// An older operator created this cluster.
 TEST(FormationTest, StaticVotersStay) {
   LiveObjects live;
   const resources::Quorum fixed{3, "AAAAAAAAQACAAAAAAAAAAQ", {}, false};
@@ -274,7 +275,7 @@ TEST(FormationTest, StaticVotersStay) {
   EXPECT_EQ(ToText(PlanCluster("quickstart", "cluster-uid", DesiredObjects(five, live, {}), live)), "");
 }
 
-TEST(FormationTest, ABrokerThatWasAloneStaysAlone) {
+TEST(FormationTest, StandaloneClusterCannotGrow) {
   LiveObjects live;
   const ClusterResource one = Of(1);
   for (const DesiredObject& object : resources::BuildObjects({one.meta, one.spec, {}}, {}))
@@ -288,7 +289,7 @@ TEST(FormationTest, ABrokerThatWasAloneStaysAlone) {
   EXPECT_EQ(ToText(PlanCluster("quickstart", "cluster-uid", DesiredObjects(one, live, {}), live)), "");
 }
 
-TEST(FormationTest, VotersAreCountedAmongThoseThatStay) {
+TEST(FormationTest, CountsVotersAmongRemainingBrokers) {
   const LiveObjects live = AsAsked(Of(7));
   TestTopology topology({0, 1, 2, 3, 4, 5, 6}, {0, 1, 2, 3, 4});
   EXPECT_EQ(WantedVoters(Of(7), FormationOf(Of(7), live, &*topology)), 5);

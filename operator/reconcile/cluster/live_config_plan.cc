@@ -18,7 +18,7 @@ using k8s::Json;
 
 constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
 
-// Brokers give values back as they understood them.
+// Normalizes a value, because brokers return values in their own spelling.
 std::string Canonical(std::string value) {
   std::erase_if(value, [](char c) { return c == ' ' || c == '\t'; });
   for (char& c : value) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
@@ -107,7 +107,7 @@ LiveConfigPlan PlanLiveConfig(const ConfigValues& desired, const ConfigValues& r
     }
     const auto instead = fallback.find(key);
     const bool settled = instead != fallback.end() && Has(*observed, key, instead->second);
-    // Somebody else's by now, or gone.
+    // The key has been removed or reset already, or another tool has changed it.
     if (!Has(*observed, key, value) || settled) continue;
     plan.remembered[key] = value;
     change(key, instead == fallback.end() ? std::nullopt : std::optional(instead->second));
@@ -136,7 +136,7 @@ std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const L
   if (retention != remembered.end() && !asked.contains(retention->first) &&
       StaticRetentionIsOutdated(live, *desired))
     asked.insert(*retention);
-  // With eligible leader replicas (KIP-966) a cluster has to have one.
+  // With eligible leader replicas (KIP-966), the cluster-wide min.insync.replicas cannot be removed.
   ConfigValues fallback = resources::DefaultConfig(cluster.spec);
   std::erase_if(fallback, [](const auto& value) { return value.first != kMinInSyncReplicas; });
   LiveConfigPlan plan = PlanLiveConfig(asked, remembered, observed, fallback);
@@ -153,7 +153,8 @@ std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const L
   if (throttles != plan.changes.begin()) steps.push_back(Set(cluster, {plan.changes.begin(), throttles}));
   if (throttles != plan.changes.end()) {
     steps.push_back(Set(cluster, {throttles, plan.changes.end()}));
-    steps.back().background = true;  // what is taken back holds nothing up
+    // Changes of the throttle do not affect the Cluster's readiness.
+    steps.back().background = true;
   }
   return steps;
 }

@@ -1,6 +1,6 @@
-// What of spec.config is set while brokers run (resources/live_config.h): as the default of all brokers, by
-// Kafka's own means. What was set stands on the ConfigMap, so what others set on other keys stays theirs.
-// Pure.
+// Plans the changes of spec.config that need no restart (see resources/live_config.h). They are applied as
+// cluster-wide dynamic broker configuration. The operator records its settings in an annotation of the
+// ConfigMap, so that it never removes keys that other tools have set. All functions are pure.
 #pragma once
 
 #include <map>
@@ -18,21 +18,24 @@ using resources::ConfigValues;
 
 struct LiveConfigPlan {
   std::vector<AlterConfigs::Change> changes;
-  ConfigValues remembered;  // of what is set or was and isn't taken back yet; to be stored before the changes
+  // The settings that the operator has made or has not removed yet. Store them before applying `changes`.
+  ConfigValues remembered;
 };
 
-// `remembered` as stored; `observed`: what holds for all brokers now, nothing if nobody tells. What is asked
-// for no more is taken back if it still has the value that was set: to that of `fallback` if it has one (a
-// key that must have some value), else to Kafka's default.
+// Returns the changes that make the dynamic configuration match `desired`. `remembered` is the stored record,
+// and `observed` is the current configuration, or nullopt if it is unknown.
+//
+// A key that is no longer desired is reset only if it still has the value that the operator set. It is reset
+// to its value in `fallback`, which lists the keys that must always be set, or otherwise to Kafka's default.
 LiveConfigPlan PlanLiveConfig(const ConfigValues& desired, const ConfigValues& remembered,
                               const std::optional<ConfigValues>& observed, const ConfigValues& fallback);
 
-// What is remembered: stands on the ConfigMap.
+// Returns the record of the operator's settings from the ConfigMap.
 ConfigValues RememberedLiveConfig(const ClusterResource& cluster, const LiveObjects& live);
 
-// Stores and takes what the plan says: puts the annotation on the desired ConfigMap, returns the steps. None
-// if nothing is to be changed. `more`, throttles, is set for a while besides what the spec asks for; by
-// itself, as the brokers may refuse what somebody has written there.
+// Writes the updated record into the ConfigMap in `desired`, and returns the steps that change the dynamic
+// configuration, if any. `more` holds temporary settings in addition to the spec, namely the replication
+// throttle. The throttle gets its own step, because the brokers may reject a value in the spec.
 std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const LiveObjects& live,
                                          const std::optional<ConfigValues>& observed,
                                          const ConfigValues& more, std::vector<DesiredObject>* desired);

@@ -20,13 +20,13 @@ std::string Plan(const ConfigValues& desired, const ConfigValues& remembered,
   return ToText(PlanLiveConfig(desired, remembered, observed, fallback));
 }
 
-TEST(LiveConfigPlanTest, SetsWhatIsAskedFor) {
+TEST(LiveConfigPlanTest, SetsDesiredValues) {
   EXPECT_EQ(Plan({{"a", "1"}, {"b", "TRUE"}}, {}, ConfigValues{{"b", "true"}}), "a=1 | a=1 b=TRUE");
   EXPECT_EQ(Plan({{"a", "2"}}, {{"a", "1"}}, ConfigValues{{"a", "1"}}), "a=2 | a=2");
   EXPECT_EQ(Plan({{"a", "2"}}, {{"a", "2"}}, ConfigValues{{"a", "2"}}), "| a=2");
 }
 
-TEST(LiveConfigPlanTest, TakesBackWhatItSetAndNothingElse) {
+TEST(LiveConfigPlanTest, RemovesOnlyItsOwnSettings) {
   EXPECT_EQ(Plan({}, {{"a", "1"}}, ConfigValues{{"a", "1"}, {"of.others", "x"}}), "a=- | a=1")
       << "remembered until it is seen to be gone";
   EXPECT_EQ(Plan({}, {{"a", "1"}}, ConfigValues{{"of.others", "x"}}), "|");
@@ -39,11 +39,11 @@ TEST(LiveConfigPlanTest, FallsBackWhereThereMustBeAValue) {
   EXPECT_EQ(Plan({}, {{"m", "2"}}, ConfigValues{{"m", "2"}}, {{"m", "2"}}), "|");
 }
 
-TEST(LiveConfigPlanTest, ForgetsNothingWhileNobodyAnswers) {
+TEST(LiveConfigPlanTest, KeepsRecordWhileConfigIsUnknown) {
   EXPECT_EQ(Plan({{"a", "1"}}, {{"b", "2"}}, std::nullopt), "| a=1 b=2");
 }
 
-TEST(LiveConfigPlanTest, NoBrokerIsRestartedForIt) {
+TEST(LiveConfigPlanTest, DynamicChangeRestartsNoBroker) {
   const ClusterResource before = TestCluster(R"({"brokers":3})");
   const ClusterResource after = TestCluster(R"({"brokers":3,"config":{"log.retention.ms":"1000"}})");
   const LiveObjects live = AsAsked(before);
@@ -58,7 +58,7 @@ TEST(LiveConfigPlanTest, NoBrokerIsRestartedForIt) {
   EXPECT_EQ(reconcile::ToText(PlanCluster("quickstart", "cluster-uid", desired, live)), "");
 }
 
-TEST(LiveConfigPlanTest, AThrottleIsRememberedUntilItIsTakenBack) {
+TEST(LiveConfigPlanTest, RecordsThrottleUntilItIsRemoved) {
   const ClusterResource cluster = TestCluster();
   LiveObjects live = AsAsked(cluster);
   const ConfigValues throttle = {{kLeaderThrottle, "1000"}, {kFollowerThrottle, "1000"}};
@@ -76,11 +76,11 @@ TEST(LiveConfigPlanTest, AThrottleIsRememberedUntilItIsTakenBack) {
   const auto taken_back = ApplyLiveConfig(cluster, live, throttle, {}, &desired);
   ASSERT_EQ(taken_back.size(), 1U);
   EXPECT_FALSE(std::get<AlterConfigs>(*taken_back[0].action).changes[0].value);
-  // Another value is somebody else's.
+  // A different value was set by another tool.
   EXPECT_TRUE(ApplyLiveConfig(cluster, live, ConfigValues{{kLeaderThrottle, "5"}}, {}, &desired).empty());
 }
 
-TEST(LiveConfigPlanTest, AThrottleIsSetByItself) {
+TEST(LiveConfigPlanTest, SetsThrottleInSeparateStep) {
   const ClusterResource cluster = TestCluster(R"({"brokers":3,"config":{"log.retention.ms":"soon"}})");
   const LiveObjects live = AsAsked(cluster);
   std::vector<DesiredObject> desired = DesiredObjects(cluster, live, {});

@@ -12,14 +12,14 @@ namespace {
 
 using k8s::Json;
 
-// What the Pod is told already.
+// Reads the rack that the Pod has already been given.
 void ReadAnnotations(const OwnedObject& pod, RackFinding& finding) {
   if (pod.meta.Annotation(resources::kRackNodeAnnotation) != finding.node) return;
   finding.rack = pod.meta.Annotation(resources::kRackAnnotation);
   finding.started = finding.rack.empty();
 }
 
-// False: nothing can be known now.
+// Returns false if the rack cannot be determined at the moment.
 bool ReadNode(const StatusOr<Json>& node, const std::string& label, RackFinding& finding) {
   if (absl::IsPermissionDenied(node.status())) {
     finding.problem =
@@ -42,7 +42,8 @@ bool ReadNode(const StatusOr<Json>& node, const std::string& label, RackFinding&
   return true;
 }
 
-// By what a Pod that has its rack from the start doesn't say of itself.
+// Forces a restart by changing the desired revision. The next Pod gets its rack at startup and lacks this
+// marker.
 void Restart(Json* annotations) {
   Json& revision = (*annotations)[std::string(resources::kRevisionAnnotation)];
   revision = revision.get<std::string>() + "-rack";
@@ -64,7 +65,7 @@ env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const Clu
     RackFinding finding;
     finding.pod_uid = pod->meta.uid;
     finding.node = k8s::FindString(*pod->body, "spec.nodeName");
-    if (pod->meta.Label(resources::kBrokerIdLabel).empty()) continue;  // a controller
+    if (pod->meta.Label(resources::kBrokerIdLabel).empty()) continue;  // Skip dedicated controllers.
     if (finding.node.empty() || pod->meta.deleting() || !pod->meta.ControlledBy(cluster->meta.uid)) continue;
     ReadAnnotations(*pod, finding);
     bool known = !finding.rack.empty();
@@ -92,7 +93,7 @@ void AddRacks(const RackFindings& findings, const LiveObjects& live, std::vector
     Json& annotations = metadata["annotations"];
     annotations[std::string(resources::kRackNodeAnnotation)] = finding->second.node;
     annotations[std::string(resources::kRackAnnotation)] = finding->second.rack;
-    // It may only be changed, not be made: the next one may come to another node.
+    // The UID allows only an update. A new Pod may be scheduled on another Node and must not get this rack.
     metadata["uid"] = finding->second.pod_uid;
     if (finding->second.started && !finding->second.rack.empty()) {
       Restart(&annotations);

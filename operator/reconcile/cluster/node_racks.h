@@ -1,8 +1,10 @@
-// In which rack each broker's Pod stands: what spec.rack.topologyKey's label of its Node says. Read by the
-// operator once the Pod is on a node, and told the Pod by annotations (resources/pod.h): brokers need no
-// rights for it, the operator only to get a Node by its name. Without that right, or without the label, the
-// broker starts without a rack and the Cluster's status says why; once there is one, the broker is restarted
-// with it. A label that changes later is read with the next Pod.
+// Determines the rack of each broker from the label spec.rack.topologyKey of its Node. The operator reads the
+// label once the Pod is scheduled and passes it to the Pod in annotations (see resources/pod.h). Brokers
+// therefore need no RBAC permissions, and the operator only needs `get` on Nodes.
+//
+// If that permission or the label is missing, the broker starts without a rack, and the Cluster's status
+// explains why. The broker is restarted as soon as its rack is known. A later change of the label takes
+// effect with the next Pod.
 #pragma once
 
 #include <map>
@@ -19,21 +21,22 @@ namespace dohle::reconcile {
 struct RackFinding {
   std::string pod_uid;
   std::string node;
-  std::string rack;      // "": none, see `problem`
-  bool started = false;  // the Pod was told already that it has none
-  std::string problem;   // a sentence with what to do; "" if there is a rack
+  std::string rack;      // It is "" if there is no rack, and `problem` then explains why.
+  bool started = false;  // True if the Pod's annotations already state that it has no rack.
+  std::string problem;   // A description of the problem with its remedy, or "" if there is a rack.
 };
-using RackFindings = std::map<std::string, RackFinding>;  // by the Pods' names
+using RackFindings = std::map<std::string, RackFinding>;  // Keyed by Pod name.
 
-// Of the Pods that are on a node. Nodes are asked for only where a Pod has no rack yet; what the API server
-// can't tell now is left out. `client` outlives the task.
+// Returns the racks of the scheduled broker Pods. It reads a Node only for a Pod that has no rack yet. A new
+// Pod is omitted if its Node cannot be read at the moment. `client` must outlive the returned task.
 env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const ClusterResource> cluster,
                                   LiveObjects live);
 
-// Adds the annotations to the Pods that are still those that were looked at. Pure.
+// Adds the rack annotations to the Pods in `desired`, unless a Pod was replaced after FindRacks() examined
+// it.
 void AddRacks(const RackFindings& findings, const LiveObjects& live, std::vector<DesiredObject>* desired);
 
-// The first problem; "" if there is none. Pure.
+// Returns the first problem in `findings`, or "" if there is none.
 std::string RackProblem(const RackFindings& findings);
 
 }  // namespace dohle::reconcile

@@ -34,14 +34,14 @@ Json Metadata(const RackFinding& finding, const LiveObjects& live) {
   return desired[0].body["metadata"];
 }
 
-TEST(AddRacksTest, ThePodThatWasLookedAtIsTold) {
+TEST(AddRacksTest, AnnotatesObservedPod) {
   const Json metadata = Metadata({"u", "n1", "zone-a", false, ""}, LivePod("u"));
   EXPECT_EQ(metadata["uid"], "u");
   EXPECT_EQ(metadata["annotations"],
             Json({{"dohle.dev/rack", "zone-a"}, {"dohle.dev/rack-node", "n1"}, {"dohle.dev/revision", "r"}}));
 }
 
-TEST(AddRacksTest, AnotherPodIsNot) {
+TEST(AddRacksTest, SkipsReplacedPod) {
   EXPECT_EQ(Metadata({"u", "n1", "zone-a", false, ""}, LivePod("another")), DesiredPod().body["metadata"]);
   EXPECT_EQ(Metadata({"u", "n1", "zone-a", false, ""}, {}), DesiredPod().body["metadata"]);
 }
@@ -52,7 +52,7 @@ TEST(AddRacksTest, ABrokerThatStartedWithoutARackIsRestartedOnceThereIsOne) {
             "r-rack");
 }
 
-TEST(RackProblemTest, IsTheFirstOne) {
+TEST(RackProblemTest, ReturnsFirstProblem) {
   EXPECT_EQ(RackProblem({{"a", {"u", "n1", "zone-a", false, ""}}}), "");
   EXPECT_EQ(RackProblem({{"a", {"u", "n1", "zone-a", false, ""}}, {"b", {"v", "n2", "", false, "why"}}}),
             "why");

@@ -40,7 +40,7 @@ std::string_view NodeLabel(const k8s::ObjectMeta& meta) {
   return broker.empty() ? meta.Label(resources::kControllerIdLabel) : broker;
 }
 
-// What is worth asking for.
+// The Nodes and PersistentVolumes that need to be fetched.
 struct Questions {
   std::set<std::string> nodes;
   struct Volume {
@@ -52,7 +52,8 @@ struct Questions {
 
 Questions QuestionsOf(const LiveObjects& live, int64_t now_ms) {
   Questions questions;
-  std::set<std::string_view> homeless;  // ids of brokers and dedicated controllers
+  // The IDs of the brokers and controllers whose Pods cannot be scheduled because of their volumes.
+  std::set<std::string_view> homeless;
   if (const auto pods = live.find(k8s::kPods.plural); pods != live.end()) {
     for (const auto& [name, pod] : pods->second) {
       const std::string node = k8s::FindString(*pod->body, "spec.nodeName");

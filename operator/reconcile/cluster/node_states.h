@@ -1,5 +1,5 @@
-// How the Nodes below Pods are that don't go as they should. Asked for one by one, by name, and only then:
-// the operator may have no right to read Nodes, and needs none while all is well.
+// Fetches the state of the Nodes behind Pods that are stuck or unschedulable. Nodes are read individually and
+// only in those cases, so the operator needs no permission to read Nodes while the cluster is healthy.
 #pragma once
 
 #include <cstdint>
@@ -16,28 +16,29 @@
 namespace dohle::reconcile {
 
 struct NodeStates {
-  std::map<std::string, NodeState> by_name;  // what isn't in it is unknown
-  // Whose volumes can be had on the Node they were made for, and nowhere else. The volume of a disk in the
-  // network outlives its first Node.
+  std::map<std::string, NodeState> by_name;  // The state of a Node that is not listed is unknown.
+  // The claims whose volumes are accessible only on the Node for which they were provisioned. A network
+  // volume is not listed, because it outlives that Node.
   std::set<k8s::ObjectName> local_claims;
 
   NodeState Of(const std::string& node) const;
-  // Of the Node that has the claim's volume; kUnknown if it isn't on one Node alone.
+  // Returns the state of the Node that holds the volume of `claim`, or kUnknown if the volume is not local.
   NodeState OfVolume(const k8s::ObjectMeta& claim) const;
 };
 
-// Pure. kUnknown: the API server didn't tell.
+// Converts the result of getting a Node. NotFound means kGone, and any other error means kUnknown.
 NodeState ReadNodeState(const StatusOr<k8s::Json>& node);
 
-// Pure. Whether a PersistentVolume's node affinity allows that Node alone.
+// Returns true if the node affinity of the PersistentVolume `volume` allows only `node`.
 bool IsOnlyOn(const k8s::Json& volume, std::string_view node);
 
-// Where the external provisioner notes for which Node the volume of a claim was made
-// (volumeBindingMode: WaitForFirstConsumer).
+// The annotation that names the Node for which the volume of a claim was provisioned (volumeBindingMode:
+// WaitForFirstConsumer).
 inline constexpr std::string_view kSelectedNodeAnnotation = "volume.kubernetes.io/selected-node";
 
-// Of the Pods of `live` that should have been gone for kStuckMs, and of the claims of those that find no Node
-// because of their volumes, as far as these are local. `now_ms`: wall clock. `client` outlives the task.
+// Fetches the Nodes of the Pods that are kStuckMs past their deletion deadline, and the Nodes of local
+// volumes that keep a Pod from being scheduled. `now_ms` is the wall-clock time. `client` must outlive the
+// returned task.
 env::Task<NodeStates> FindNodeStates(k8s::Client* client, LiveObjects live, int64_t now_ms);
 
 }  // namespace dohle::reconcile

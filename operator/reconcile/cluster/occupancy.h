@@ -1,18 +1,19 @@
-// What a broker is needed for in its cluster. Pure.
+// Pure queries about the role of one broker in a Topology.
 #pragma once
 
 #include "operator/reconcile/kafka/topology.h"
 
 namespace dohle::reconcile {
 
-// Null: it isn't registered.
+// Returns the broker `id`, or null if it is not registered.
 const BrokerPlace* FindBroker(const Topology& topology, NodeId id);
-// Whether it takes no new replicas: it is cordoned (KIP-1066), or doesn't serve.
+// Returns true if the broker accepts no new replicas, because it is cordoned (KIP-1066), fenced or
+// unregistered.
 bool IsClosed(const Topology& topology, NodeId id);
 bool IsVoter(const Topology& topology, NodeId id);
-// Partitions that it has a replica of, or will have.
+// Returns the number of the broker's replicas, including those that a reassignment is adding or removing.
 int64_t ReplicasOn(const Topology& topology, NodeId id);
-// It holds nothing, won't get anything, and doesn't vote: it may go for good.
+// Returns true if the broker can be removed: it holds no replicas, accepts no new ones and is not a voter.
 bool IsEmpty(const Topology& topology, NodeId id);
 
 }  // namespace dohle::reconcile

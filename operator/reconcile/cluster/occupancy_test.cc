@@ -9,7 +9,7 @@ namespace {
 
 constexpr NodeId k0(0), k1(1), k2(2), k3(3);
 
-TEST(OccupancyTest, ABrokerIsEmptyWhenNothingIsLeftNorOnItsWayThere) {
+TEST(OccupancyTest, BrokerIsEmptyWithoutReplicasOrVoteOnceClosed) {
   TestTopology topology({0, 1, 2, 3}, {0});
   topology.Topic("a", {{1, 0}}).Cordon(0).Cordon(1).Cordon(2);
   topology->partitions[0].adding = {k1};
@@ -26,7 +26,7 @@ TEST(OccupancyTest, ABrokerIsEmptyWhenNothingIsLeftNorOnItsWayThere) {
   EXPECT_FALSE(IsEmpty(*topology, k0)) << "it votes";
 }
 
-TEST(OccupancyTest, WhoIsNotRegisteredIsClosed) {
+TEST(OccupancyTest, UnregisteredBrokerIsClosed) {
   EXPECT_TRUE(IsClosed(*TestTopology({0}), k1));
   EXPECT_FALSE(IsClosed(*TestTopology({0}), k0));
 }

@@ -21,13 +21,13 @@ struct Operation {
   int64_t items_left = 0;
   std::string_view item;
   int64_t bytes_left = 0;  // The number of bytes that still have to be copied.
-  std::string cause;       // Says why the operation is needed, unless that is obvious.
+  std::string cause;       // Explains why the operation is needed, unless that is obvious.
   // The time that is left, if it can be estimated. OperationEstimator sets it.
   std::optional<int64_t> estimate_ms;
 };
 
-// Returns the operation that is in progress, or nothing if the Cluster is at rest, paused or invalid. If
-// several are in progress, it returns the one that the others have to wait for.
+// Returns the operation that is in progress, or nothing if the Cluster is idle, paused or invalid. If several
+// are in progress, it returns the one that the others have to wait for.
 std::optional<Operation> CurrentOperation(const ClusterSighting& observed);
 
 // Returns a message such as "Draining brokers 3 and 4: 18 replicas and 1.2 GiB left, about 40 s".

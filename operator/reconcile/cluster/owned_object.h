@@ -1,5 +1,6 @@
-// An object that the operator made or might have made, as the informers keep it: few of them, so whole. Pure;
-// one executor.
+// The cached form of a Kubernetes object that has the operator's label. There are few such objects, so the
+// informers keep them whole. An OwnedObject is not thread-safe, because ReadPodState() caches its result in
+// it.
 #pragma once
 
 #include <map>
@@ -15,14 +16,15 @@ struct PodState;
 
 struct OwnedObject {
   k8s::ObjectMeta meta;
-  std::shared_ptr<const k8s::Json> body;  // without metadata.managedFields
-  // What ReadPodState found in it, as each look at a Cluster asks many times.
+  std::shared_ptr<const k8s::Json> body;  // The object without metadata.managedFields.
+  // The cached result of ReadPodState(), which each reconcile pass calls many times.
   mutable std::shared_ptr<const PodState> pod_state = nullptr;
 };
 
+// Converts an object from the API server. It fails only if the metadata is invalid.
 StatusOr<OwnedObject> ReadOwnedObject(const k8s::Json& object);
 
-// What there is of one kind in one namespace.
+// The objects of one kind, by name.
 using OwnedObjects = std::map<k8s::ObjectName, std::shared_ptr<const OwnedObject>>;
 
 }  // namespace dohle::reconcile

@@ -27,14 +27,14 @@ const Json& ListAt(const Json& object, std::string_view path) {
   return found != nullptr && found->is_array() ? *found : *kNone;
 }
 
-// What the scheduler says of a volume that is bound to other Nodes than there are
-// (pkg/scheduler/framework/plugins/volumebinding; the words have changed).
+// Returns true for the scheduler's message about a volume that is bound to unavailable Nodes. The wording
+// differs between Kubernetes versions (pkg/scheduler/framework/plugins/volumebinding).
 bool IsForVolumes(std::string_view message) {
   return message.find("volume node affinity conflict") != std::string_view::npos ||
          message.find("PersistentVolume's node affinity") != std::string_view::npos;
 }
 
-// The last line of what a container left as its message, with a space before it.
+// Returns the last line of a container's termination message, quoted and with a leading space, or "".
 std::string LastWords(std::string message) {
   while (!message.empty() && message.back() == '\n') message.pop_back();
   const size_t line = message.rfind('\n');
@@ -44,8 +44,7 @@ std::string LastWords(std::string message) {
   return message.empty() ? "" : fmt::format(" (\"{}\")", message);
 }
 
-// A restart after the first may be an accident; a container that waits for its next one after several has
-// something to say.
+// A single restart may be an accident, so a crash is reported only once the container is in CrashLoopBackOff.
 void ReadContainer(const Json& container, PodState& state) {
   state.restarts += FindInt(container, "restartCount", 0);
   const std::string waiting = FindString(container, "state.waiting.reason");
@@ -78,7 +77,7 @@ void ReadContainer(const Json& container, PodState& state) {
   }
 }
 
-// Admission may have put a mirror's in its place.
+// Prefers the recorded image, because an admission webhook may have redirected the Pod's image to a mirror.
 std::string AskedImage(const k8s::ObjectMeta& meta, std::string image) {
   const Json record = k8s::ReadJson(meta.Annotation(resources::kMadeOfAnnotation));
   return record.is_object() ? FindString(record, "image", image) : image;
@@ -123,7 +122,7 @@ PodState Read(const OwnedObject& pod) {
   }
   state.started = state.ready;
   for (const Json& container : ListAt(body, "status.containerStatuses")) {
-    if (FindString(container, "name") != resources::kBrokerContainer) continue;  // a sidecar, as of a mesh
+    if (FindString(container, "name") != resources::kBrokerContainer) continue;  // Skip sidecars.
     state.started = state.started || FindBool(container, "started", false);
     state.exit_code = FindInt(container, "lastState.terminated.exitCode", 0);
     if (const auto began_ms = api::ParseTimeText(FindString(container, "state.running.startedAt")))

@@ -1,4 +1,4 @@
-// What the Pod of a broker, or of a dedicated controller, looks like to the operator. Pure.
+// The state of the Pod of a broker or dedicated controller, as the operator uses it.
 #pragma once
 
 #include <cstdint>
@@ -10,27 +10,29 @@
 namespace dohle::reconcile {
 
 struct PodState {
-  NodeId broker = kNoNode;  // or dedicated controller; by its label
+  NodeId broker = kNoNode;  // The ID of the broker or dedicated controller, from the Pod's label.
   std::string name, uid, node, pod_ip, host_ip;
-  std::string image;       // of the broker's container, as asked for
-  std::string phase;       // of the Pod: Pending, Running, Succeeded, Failed, Unknown
-  bool controller = true;  // it serves a controller's port: it may vote
+  std::string image;       // The image that the operator requested for the broker container.
+  std::string phase;       // Pending, Running, Succeeded, Failed or Unknown.
+  bool controller = true;  // True if the Pod has a controller port, so that it can be a voter.
+  // True if the Pod is ready and is not being deleted.
   bool ready = false;
-  bool started = false;  // its container has been ready since it began
+  bool started = false;  // True if the container has been ready at least once since it started.
   bool deleting = false;
-  int64_t deletion_time_ms = 0;  // while deleting: by when it shall be gone
-  int64_t ready_since_ms = 0;    // since when it is ready, or isn't; 0 = unknown
-  int64_t began_ms = 0;          // since when its container runs, or before that when the Pod was made
+  int64_t deletion_time_ms = 0;  // For a terminating Pod, its deletion deadline.
+  int64_t ready_since_ms = 0;    // The time when the Ready condition last changed, or 0 if unknown.
+  int64_t began_ms = 0;          // The time when the container started, or else when the Pod was created.
   int64_t restarts = 0;
-  bool crash_looping = false;       // its container ended, and waits for its next start
-  int64_t exit_code = 0;            // with which it ended last
-  bool no_node_for_volume = false;  // no Node takes it that its volumes can be had on
-  // Why it won't become ready by itself: a reason in CamelCase and a sentence with what to do; both "" if
-  // nothing is known to be wrong.
+  bool crash_looping = false;       // True if a container is in CrashLoopBackOff.
+  int64_t exit_code = 0;            // The last exit code of the broker container.
+  bool no_node_for_volume = false;  // True if the Pod cannot be scheduled because of its volumes.
+  // The reason why the Pod will not become ready without help, as a CamelCase reason and a message. Both are
+  // "" if no problem is known.
   std::string trouble, trouble_message;
 };
 
-// Never fails: what isn't there is empty. For as long as `pod`.
+// Parses the state of `pod`. It never fails, and missing fields stay empty. The result is valid for as long
+// as `pod` is.
 const PodState& ReadPodState(const OwnedObject& pod);
 
 }  // namespace dohle::reconcile

@@ -50,8 +50,8 @@ std::vector<PlannedStep> Empty(const ClusterResource& cluster, const RenewalPlan
   return {std::move(step)};
 }
 
-// The claims that aren't as asked; all, if the first volume is among them: the broker's place in the quorum
-// is on it, and it isn't made anew beside older ones.
+// Deletes the outdated claims. If the first one is outdated, all are deleted, because it holds the metadata
+// log, and a broker does not format a new metadata directory next to old log directories.
 std::vector<PlannedStep> DeleteClaims(const ClusterResource& cluster, int32_t id, const LiveObjects& live,
                                       const std::string& reason) {
   std::vector<PlannedStep> steps;
@@ -131,7 +131,8 @@ RenewalPlan RenewalsOf(const ClusterResource& cluster, const LiveObjects& live,
 
 Removal NextRenewal(const Member& member, bool has_pod, bool others_ready, const Topology* topology) {
   const bool stopping = member.removal == Removal::kStopping;
-  // It may be its vote that the others lack, to tell anything.
+  // The cluster may be unreachable because the quorum lacks this broker's vote, so start it again if another
+  // broker is down too.
   if (topology == nullptr) return stopping && others_ready ? Removal::kStopping : Removal::kDraining;
   const NodeId id(member.id);
   if (stopping) {

@@ -1,13 +1,13 @@
-// Volumes of a Cluster's brokers that are made anew (reconcile/volumes/renewal.h): which broker's it is, and
-// what is asked of the cluster and of the API server for it. Its removal annotation says how far it is, as
-// with brokers that leave (formation.h); but it stays a member, and comes back.
+// Turns the volume replacements of brokers (reconcile/volumes/renewal.h) into the steps of a Cluster. All
+// functions are pure.
 //
-//   none -> draining      it is its turn: it is cordoned, and its replicas move away
-//   draining -> stopping  nobody misses it: its Pod goes, then its claims
-//   (the claims are made anew, without the annotation: it starts, and is opened again)
-//   draining, stopping -> none, as with brokers that stay after all: its volumes are as asked again
+// The progress is stored in the claims' removal annotation, as for a broker that is being removed (see
+// formation.h). However, the broker stays a member and comes back. The transitions are:
+// - none -> draining: The replacement starts. The broker is cordoned, and its replicas move away.
+// - draining -> stopping: Nothing depends on the broker. Its Pod is deleted, and then its claims.
+// - stopping -> none: The claims are recreated without the annotation. The broker starts and is uncordoned.
 //
-// Pure.
+// If the change to the spec is reverted, the replacement is cancelled in the same way as a removal.
 #pragma once
 
 #include <string>
@@ -23,31 +23,33 @@
 
 namespace dohle::reconcile {
 
-// Of the members with claims. `hold`: why brokers are left as they are; "" if nothing forbids it.
+// Returns the plan for the volume replacements of `members`. A non-empty `hold` is a reason why no
+// replacement may start or continue.
 RenewalPlan RenewalsOf(const ClusterResource& cluster, const LiveObjects& live,
                        const std::vector<resources::Member>& members, const Topology* topology,
                        const std::string& hold);
 
-// How far the one is whose volumes are made anew. `has_pod`: there is a Pod of it. `others_ready`: so are the
-// Pods of all other brokers.
+// Returns the next removal state of the broker whose volumes are being replaced. `has_pod` is true if it has
+// a Pod, and `others_ready` is true if the Pods of all other brokers are ready.
 resources::Removal NextRenewal(const resources::Member& member, bool has_pod, bool others_ready,
                                const Topology* topology);
 
-// What is to be done for it now, what is waited for, and who waits for his turn. Its cordon is a matter of
-// scale_steps.h. `topology`: null if nobody tells.
+// Returns the steps for the current replacement and for the waiting ones. The cordon is planned by
+// scale_steps.h. `topology` is null if the cluster could not be observed.
 std::vector<PlannedStep> PlanRenewal(const ClusterResource& cluster, const Formation& formation,
                                      const LiveObjects& live, const Topology* topology);
 
-// What a node's renewal says of itself, in PlanRenewal and controller_renewal.h. `kind`: what the node is, as
-// in "Broker/3".
+// Returns the step that describes the volume replacement of one node in status.plan. `kind` is "Broker" or
+// "Controller".
 PlannedStep RenewalStep(const ClusterResource& cluster, std::string_view kind, int32_t id, std::string reason,
                         std::string blocked_by);
 
-// Adds what those say who wait for their turn, or forever.
+// Appends a blocked step for each replacement in `renewals` that has to wait.
 void AddWaiting(const ClusterResource& cluster, std::string_view kind, const RenewalPlan& renewals,
                 std::vector<PlannedStep>* steps);
 
-// It stops only with a permit of the active controller, as one that restarts: it may hold replicas, and vote.
+// Makes the step that stops the broker for its volume replacement request a restart permit, because the
+// broker may still hold replicas or be a voter. `now_ms` is the wall-clock time.
 void PermitStop(const ClusterResource& cluster, const Formation& formation, const Topology* topology,
                 int64_t now_ms, std::vector<PlannedStep>* steps);
 

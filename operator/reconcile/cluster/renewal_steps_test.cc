@@ -27,7 +27,8 @@ class RenewalStepsTest : public testing::Test {
     Turn(Spec("slow", "20Gi"));
   }
 
-  // Plans, and takes all steps that nothing blocks; what is asked of the cluster itself is only told.
+  // Runs one reconcile pass and applies the unblocked Kubernetes steps. Kafka actions only appear in the
+  // result.
   std::string Turn(const std::string& spec) {
     const ClusterResource cluster = TestCluster(spec);
     const Formation formation = FormationOf(cluster, live_, &*topology_);
@@ -54,7 +55,7 @@ class RenewalStepsTest : public testing::Test {
   TestTopology topology_;
 };
 
-TEST_F(RenewalStepsTest, ABrokerIsEmptiedStoppedAndComesBackOnAnotherVolume) {
+TEST_F(RenewalStepsTest, DrainsStopsAndRestartsBrokerOnNewVolume) {
   topology_.Topic("single", {{1}}).Topic("spread", {{0, 1, 2}});
   EXPECT_EQ(
       Turn(Spec("fast")),
@@ -108,15 +109,15 @@ RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast
 )") << "opened again, and the next one waits until it is filled";
 }
 
-// Its vote may be the one that the others lack.
-TEST_F(RenewalStepsTest, OneThatIsStoppedComesBackWhereNobodyAnswersAndAnotherIsAway) {
+// The quorum may need the vote of the stopped broker.
+TEST_F(RenewalStepsTest, RestartsStoppedBrokerIfClusterIsUnreachableAndAnotherIsDown) {
   resources::Member stopped;
   stopped.removal = resources::Removal::kStopping;
   EXPECT_EQ(NextRenewal(stopped, false, /*others_ready=*/true, nullptr), resources::Removal::kStopping);
   EXPECT_EQ(NextRenewal(stopped, false, /*others_ready=*/false, nullptr), resources::Removal::kDraining);
 }
 
-TEST_F(RenewalStepsTest, WhatNoDiskTakesStays) {
+TEST_F(RenewalStepsTest, DoesNotMoveReplicaThatFitsOnNoDisk) {
   TestTopology topology({0, 1, 2, 3});
   topology.Topic("t", {{1}, {1}});
   for (BrokerPlace& broker : topology->brokers) {
@@ -124,7 +125,8 @@ TEST_F(RenewalStepsTest, WhatNoDiskTakesStays) {
     broker.disk_free_bytes = 900;
   }
   for (PartitionPlace& partition : topology->partitions) partition.bytes = 800;
-  topology.Broker(0).disk_free_bytes = 160;  // though it has the fewest replicas and the lowest id
+  // This broker would otherwise be chosen, because it has the fewest replicas and the lowest ID.
+  topology.Broker(0).disk_free_bytes = 160;
   const Drain drain = MovesOff(*topology, {NodeId(1)});
   ASSERT_EQ(drain.moves.size(), 2U);
   EXPECT_EQ(drain.moves[0].replicas, Replicas{NodeId(2)});
@@ -135,7 +137,7 @@ TEST_F(RenewalStepsTest, WhatNoDiskTakesStays) {
   EXPECT_EQ(MovesOff(*topology, {NodeId(1)}).no_room_for, "t-1");
 }
 
-TEST_F(RenewalStepsTest, IsTakenBackHalfWay) {
+TEST_F(RenewalStepsTest, CanBeCancelledHalfway) {
   topology_.Topic("spread", {{0, 1, 2}});
   Turn(Spec("fast"));
   topology_.Cordon(1);
@@ -144,7 +146,7 @@ TEST_F(RenewalStepsTest, IsTakenBackHalfWay) {
 )");
 }
 
-TEST_F(RenewalStepsTest, ARaisedSizeIsLeftToTheNewVolume) {
+TEST_F(RenewalStepsTest, DoesNotGrowVolumeThatWillBeReplaced) {
   EXPECT_EQ(
       Turn(Spec("fast", "40Gi")),
       R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: the broker is drained before its volumes are replaced

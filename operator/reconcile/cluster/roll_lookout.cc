@@ -6,7 +6,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// A roll looks at its cluster far more often than that.
+// The minimum time between probes. During a rolling restart, the Cluster is reconciled more often than this.
 constexpr int64_t kBetweenSongsMs = 500;
 
 }  // namespace

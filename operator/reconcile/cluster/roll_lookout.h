@@ -1,5 +1,7 @@
-// Watches the Clusters that roll: lets a canary sing (kafka/canary.h), and says why nobody that serves may be
-// restarted now. One executor.
+// Monitors the health of all Clusters during rolling restarts. It runs the canary (kafka/canary.h) and
+// reports when no further broker may restart.
+//
+// RollLookout is not thread-safe. It must be used on one executor.
 #pragma once
 
 #include <cstdint>
@@ -20,17 +22,18 @@ namespace dohle::reconcile {
 
 class RollLookout {
  public:
-  // Both outlive it.
+  // `kafka` and `clock` must outlive this object.
   RollLookout(KafkaControl& kafka, const env::Clock& clock) : kafka_(kafka), clock_(clock) {}
 
-  // Lets the canary sing if the Cluster rolls and it is time to.
+  // Runs a canary probe if the Cluster is in a rolling restart, the canary is enabled, and a probe is due.
   env::Task<void> Listen(std::shared_ptr<const ClusterResource> cluster, std::string bootstrap);
-  // "" if the Cluster doesn't get worse.
+  // Records an observation. Returns why no further broker may restart, or "" if the Cluster is healthy.
   std::string WhyHold(const ClusterSighting& seen, const std::vector<RollBroker>& brokers);
 
-  // As of the last look.
+  // Returns true if the Cluster was in a rolling restart at the last call of WhyHold().
   bool Rolls(const k8s::ObjectName& cluster) const;
-  // The longest song of each Cluster's roll, or of its last one; nothing if none has sung.
+  // Returns the longest canary round trip during each Cluster's current or last rolling restart. Clusters
+  // without a successful probe are omitted.
   std::map<k8s::ObjectName, absl::Duration> Canaries() const;
   void Forget(const k8s::ObjectName& cluster) { rolls_.erase(cluster); }
 
@@ -38,10 +41,10 @@ class RollLookout {
   struct Roll {
     RollWatch watch;
     bool under_way = false;
-    int64_t failing_since_ms = -1;  // monotonic; -1 = the canary sings
-    int64_t next_song_ms = 0;       // monotonic
-    CanarySong song;                // the last one
-    absl::Duration longest_song;    // of this roll, or of the last one
+    int64_t failing_since_ms = -1;  // A monotonic time, or -1 while the canary succeeds.
+    int64_t next_song_ms = 0;       // The monotonic time of the next probe.
+    CanarySong song;                // The result of the last probe.
+    absl::Duration longest_song;    // The longest round trip in the current or last rolling restart.
   };
   int64_t NowMs() const { return clock_.Now().nanoseconds() / 1'000'000; }
 

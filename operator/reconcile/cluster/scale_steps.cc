@@ -73,7 +73,8 @@ class ScalePlanner {
         std::find_if(pods_.begin(), pods_.end(), [&](const PodState& p) { return p.broker == id; });
     return pod == pods_.end() ? nullptr : &*pod;
   }
-  // Dedicated controllers if they are asked for, else brokers that can take part: they serve, and stay.
+  // Returns the nodes that may be voters, with their racks. These are the dedicated controllers if the spec
+  // has any, and otherwise the brokers that stay and have the controller role.
   std::map<NodeId, std::string> Candidates() const {
     std::map<NodeId, std::string> candidates;
     if (formation_.wanted_controllers > 0) {
@@ -125,8 +126,8 @@ class ScalePlanner {
     }
   }
 
-  // Its cordon stays, as only the broker itself takes its settings: one that comes back with its id is opened
-  // then, as any that doesn't leave.
+  // Unregisters a removed broker. Its cordon stays, because only a running broker accepts changes to its own
+  // configuration. If the ID is used again, Cordon() removes the setting.
   void Forget(const Member& member) {
     const NodeId id(member.id);
     const BrokerPlace* broker = FindBroker(topology_, id);

@@ -1,5 +1,6 @@
-// What changes a Cluster's set of brokers, beyond its objects: closing brokers that leave to new replicas,
-// the quorum's voters, forgetting brokers that are gone. They are emptied by balance_steps.h. Pure.
+// Plans the Kafka requests that change the membership of a Cluster: cordoning the brokers that are being
+// removed, changing the voters of the quorum, and unregistering stopped brokers. balance_steps.h drains the
+// brokers. All functions are pure.
 #pragma once
 
 #include <string>
@@ -14,22 +15,22 @@
 
 namespace dohle::reconcile {
 
-// What is asked of the cluster, in order. `pods` of the formation's brokers and dedicated controllers, as far
-// as they have one. Nothing without a topology, while the Cluster is hibernated, or for a quorum that an
-// older operator made.
+// Returns the Kafka requests, in order. `pods` has the Pods of the brokers and dedicated controllers in
+// `formation`. The result is empty if `topology` is null, if the Cluster is hibernated, or if it is a
+// standalone broker of an older operator. The voters of a static quorum are never changed.
 std::vector<PlannedStep> PlanScale(const ClusterResource& cluster, const Formation& formation,
                                    const std::vector<PodState>& pods, const Topology* topology,
                                    resources::Addressing addressing);
 
-// Deletes the claims of brokers whose removal is done, if spec.storage.scaleDownPolicy says so.
+// Returns the steps that delete the claims of removed brokers, if spec.storage.scaleDownPolicy is Delete.
 std::vector<PlannedStep> PlanClaimRemoval(const ClusterResource& cluster, const Formation& formation,
                                           const LiveObjects& live);
 
-// What is done to Pods and claims because the set of brokers changes says so: Pods of brokers that shall not
-// run are deleted for that reason, and not since nothing asks for them.
+// Rewrites the generic steps for the Pods and claims of stopping brokers, so that they state the real reason,
+// such as a removal, fencing or hibernation.
 void Explain(const ClusterResource& cluster, const Formation& formation, std::vector<PlannedStep>* steps);
 
-// Why no broker that serves may be restarted now; "" if the set of brokers isn't changing.
+// Returns why no ready broker may restart because of a membership change, or "" if none is in progress.
 std::string WhyNoRestartWhileScaling(const Formation& formation, const std::vector<PlannedStep>& scale_steps);
 
 }  // namespace dohle::reconcile

@@ -18,7 +18,7 @@ ClusterResource Of(int brokers, const std::string& more = "") {
   return TestCluster(fmt::format(R"({{"brokers":{}{}}})", brokers, more));
 }
 
-// The steps of a scale-in from four brokers to `asked`, with 3's claim as `removal` says.
+// Tests a Cluster that has four brokers. Mark() sets the removal state of broker 3.
 class ScaleStepsTest : public testing::Test {
  protected:
   ScaleStepsTest() : live_(AsAsked(Of(4))), topology_({0, 1, 2, 3}, {0, 1, 3}) {
@@ -42,12 +42,12 @@ class ScaleStepsTest : public testing::Test {
   TestTopology topology_;
 };
 
-TEST_F(ScaleStepsTest, NothingWhenAllIsAsAsked) {
+TEST_F(ScaleStepsTest, PlansNothingWhenClusterMatchesSpec) {
   topology_ = TestTopology({0, 1, 2, 3}, {0, 1, 2});
   EXPECT_EQ(Plan(Of(4)), "");
 }
 
-TEST_F(ScaleStepsTest, InGoesOneStepAfterTheOther) {
+TEST_F(ScaleStepsTest, ScalesInStepByStep) {
   EXPECT_EQ(Plan(Of(3)),
             "Cordon Broker/3: the broker is being removed, so it gets no new replicas\n"
             "AddVoter Broker/2: 2 of 3 voters are there\n");
@@ -83,18 +83,16 @@ TEST_F(ScaleStepsTest, InGoesOneStepAfterTheOther) {
   EXPECT_EQ(Plan(Of(3)), "Unregister Broker/3: the broker has been drained and stopped\n");
 }
 
-TEST_F(ScaleStepsTest, TakenBackItIsOpenedAgain) {
+TEST_F(ScaleStepsTest, UncordonsBrokerWhenRemovalIsCancelled) {
   Mark("draining");
   topology_.Cordon(3);
   EXPECT_EQ(Plan(Of(4)),
             "Uncordon Broker/3: the broker stays in the cluster and accepts new replicas again\n");
 }
 
-TEST_F(ScaleStepsTest, NothingOfTheClusterChangesWhileItSleeps) {
-  EXPECT_EQ(Plan(Of(3, R"(,"hibernated":true)")), "");
-}
+TEST_F(ScaleStepsTest, PlansNothingWhileHibernated) { EXPECT_EQ(Plan(Of(3, R"(,"hibernated":true)")), ""); }
 
-TEST_F(ScaleStepsTest, AVoterIsAddedWhereItsPodIs) {
+TEST_F(ScaleStepsTest, AddsVoterWithAddressOfItsPod) {
   topology_ = TestTopology({0, 1, 2}, {0});
   live_ = AsAsked(Of(3));
   const ClusterResource cluster = Of(3);
@@ -110,7 +108,7 @@ TEST_F(ScaleStepsTest, AVoterIsAddedWhereItsPodIs) {
   EXPECT_EQ(added(resources::Addressing::kPodIp), "1 10.0.0.7:9093 CONTROLLER");
 }
 
-TEST_F(ScaleStepsTest, StopsTellWhy) {
+TEST_F(ScaleStepsTest, ExplainsWhyBrokerIsStopped) {
   const auto stops = [&](ClusterResource cluster, const k8s::StringPairs& annotations) {
     cluster.meta.annotations = annotations;
     const Formation formation = FormationOf(cluster, live_, &*topology_);
@@ -131,7 +129,7 @@ TEST_F(ScaleStepsTest, StopsTellWhy) {
             "StopBroker Pod/quickstart-broker-3: the broker has been drained and is being removed\n");
 }
 
-TEST_F(ScaleStepsTest, ClaimsGoByPolicy) {
+TEST_F(ScaleStepsTest, DeletesClaimsAccordingToPolicy) {
   Mark("stopping");
   live_["pods"].erase({"ns", "quickstart-broker-3"});
   topology_ = TestTopology({0, 1, 2});

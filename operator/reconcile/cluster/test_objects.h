@@ -1,4 +1,4 @@
-// A Cluster and its objects for tests of the planner: what a well API server would hold after all steps.
+// Builds a Cluster and its Kubernetes objects for tests of the planners.
 #pragma once
 
 #include <fmt/core.h>
@@ -24,7 +24,7 @@ inline ClusterResource TestCluster(const std::string& spec_json = "{}") {
   return std::move(*cluster);
 }
 
-// Stores `body` as if it had been applied, with what `more` says merged into it.
+// Stores `body` as if it had been applied. `more` is a JSON merge patch for it.
 inline void Store(LiveObjects& live, const k8s::Resource& resource, k8s::Json body,
                   const k8s::Json& more = k8s::Json::object()) {
   body["metadata"]["uid"] = "uid-of-" + body["metadata"]["name"].get<std::string>();
@@ -34,7 +34,7 @@ inline void Store(LiveObjects& live, const k8s::Resource& resource, k8s::Json bo
   live[resource.plural][object->meta.name] = object;
 }
 
-// As long as nobody tells what the cluster is made of.
+// These overloads assume that the Kafka cluster could not be observed.
 inline std::vector<DesiredObject> DesiredObjects(const ClusterResource& cluster, const LiveObjects& live,
                                                  const resources::Options& options) {
   return DesiredObjects(cluster, FormationOf(cluster, live, nullptr), live, options);
@@ -43,9 +43,10 @@ inline std::vector<PodState> BrokerPods(const ClusterResource& cluster, const Li
   return BrokerPods(cluster, FormationOf(cluster, live, nullptr), live);
 }
 
+// Returns the objects that a healthy API server would hold after all steps of `cluster` have been taken.
 inline LiveObjects AsAsked(const ClusterResource& cluster, const resources::Options& options = {}) {
   LiveObjects live;
-  // Twice: what Kubernetes chooses for Services comes back in Pods.
+  // The second round is needed because Pods depend on values that Kubernetes assigns to Services.
   for (int round = 0; round < 2; ++round) {
     int node_port = 31000;
     for (const DesiredObject& object : DesiredObjects(cluster, live, options)) {

@@ -1,4 +1,5 @@
-// A Kafka cluster for tests of planners: well, and as large as is said.
+// Builds the Topology of a healthy Kafka cluster for tests of the planners. All brokers are voters unless
+// `voters` is given, and the first voter is the active controller.
 #pragma once
 
 #include <algorithm>
@@ -24,7 +25,8 @@ class TestTopology {
   }
   static DirectoryId DirectoryOf(int32_t id) { return {7, static_cast<uint64_t>(id) + 1000}; }
 
-  // A partition for each list of replicas; all in sync, led by the first.
+  // Adds a topic with one partition for each list of replicas. All replicas are in sync, and the first one
+  // leads.
   TestTopology& Topic(const std::string& name, const std::vector<std::vector<int32_t>>& partitions) {
     const auto topic = static_cast<uint32_t>(topology_.topics.size());
     topology_.topics.push_back({.name = name});

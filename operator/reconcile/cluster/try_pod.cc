@@ -9,7 +9,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// The old Pod still has the name, and hardly anything of a Pod can be changed.
+// The dry run needs another name, because the old Pod still exists and most of its fields are immutable.
 constexpr const char* kSuffix = "-next";
 
 bool SaysNothing(const Status& refusal) {
@@ -30,7 +30,7 @@ env::Task<Status> TryPod(k8s::Client* client, std::shared_ptr<const k8s::Json> p
   const std::string next = name + kSuffix;
   k8s::Json trial = *pod;
   trial["metadata"]["name"] = next;
-  trial["metadata"].erase("uid");  // of the one that is there
+  trial["metadata"].erase("uid");  // The UID belongs to the existing Pod.
   k8s::ApplyOptions options;
   options.field_manager = std::move(field_manager);
   options.dry_run = true;
@@ -45,9 +45,8 @@ env::Task<Status> TryPod(k8s::Client* client, std::shared_ptr<const k8s::Json> p
                        why);
 }
 
-// The API server won't have it, as where a node port is taken: no reason to leave brokers away. Nor to leave
-// everything else undone where it won't have a further Pod, or the one that would come after a restart, or
-// where the brokers won't have a setting.
+// One rejected object must not block everything else. For example, a node port that is already taken must not
+// keep brokers from starting. The same holds for a rejected Pod and for an invalid broker setting.
 bool OthersGoOn(const PlannedStep& step, const Status& failure) {
   const bool refused = IsRefusal(failure) || absl::IsFailedPrecondition(failure);
   if (step.successor != nullptr) return IsRefusal(failure);

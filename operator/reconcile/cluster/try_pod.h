@@ -1,5 +1,5 @@
-// Whether Kubernetes would take a Pod, found out by a dry run: before the one goes whose place it takes. Who
-// asks for a toleration, a request or a PriorityClass that isn't accepted loses no broker by that.
+// Validates a replacement Pod with a dry run before the old Pod is deleted. An unacceptable toleration,
+// resource request or PriorityClass therefore does not cost the user a broker.
 #pragma once
 
 #include <memory>
@@ -12,15 +12,16 @@
 
 namespace dohle::reconcile {
 
-// OK too where that can't be told: a quota counts the old Pod as long as it is there, and some webhooks take
-// no dry runs. A refusal is kInvalidArgument or kPermissionDenied and quotes the server; other failures say
-// nothing of the Pod. `client` outlives the call.
+// Returns OK if Kubernetes would accept `pod`. It also returns OK if the dry run is inconclusive, because a
+// quota still counts the old Pod or a webhook does not support dry runs. A rejection is kInvalidArgument or
+// kPermissionDenied and quotes the server. Any other error is unrelated to the Pod. `client` must outlive the
+// returned task.
 env::Task<Status> TryPod(k8s::Client* client, std::shared_ptr<const k8s::Json> pod,
                          std::string field_manager);
 
-// Whether the API server won't have it, whoever asks and how often.
+// Returns true if the API server has rejected a request, so that retrying it would not help.
 bool IsRefusal(const Status& status);
-// Whether what else there is to do goes on after such a failure of `step`.
+// Returns true if the remaining steps of the plan should still run after `step` has failed with `failure`.
 bool OthersGoOn(const PlannedStep& step, const Status& failure);
 
 }  // namespace dohle::reconcile

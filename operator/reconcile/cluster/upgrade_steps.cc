@@ -23,7 +23,7 @@ std::vector<RunningBroker> Running(const std::vector<PodState>& pods,
   return brokers;
 }
 
-// By the condition that the last look left.
+// Returns since when the stored status has not been Degraded, or -1 if it is Degraded or unknown.
 int64_t WellSince(const api::ClusterStatus& status) {
   const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
   return degraded == nullptr || degraded->status != "False" ? -1 : degraded->last_transition_time_ms;
@@ -40,7 +40,7 @@ PlannedStep Step(const ClusterResource& cluster, std::string action, std::string
   return step;
 }
 
-// metadata.version first, as others need it.
+// metadata.version is raised first, because other features depend on it.
 std::vector<PlannedStep> Raise(const ClusterResource& cluster, const UpgradePlan& plan) {
   std::vector<PlannedStep> steps;
   for (const auto& [feature, level] : plan.raise) {

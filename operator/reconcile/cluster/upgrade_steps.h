@@ -1,5 +1,5 @@
-// Between a Cluster and upgrading/: which image its brokers get, when feature levels are raised, and what its
-// status says of both. Pure.
+// Pure functions that connect the upgrade planner (upgrading/) to a Cluster. They choose the brokers' image,
+// plan the changes of feature levels, and compute status.upgrade.
 #pragma once
 
 #include <cstdint>
@@ -13,12 +13,14 @@
 
 namespace dohle::reconcile {
 
-// That new Pods get. `pods`: those that there are or shall be.
+// Returns the image for new Pods. `pods` is the result of BrokerPods(). If the requested image is known not
+// to support the finalized feature levels, the result is the image in the status instead.
 std::string BrokerImage(const ClusterResource& cluster, const std::vector<PodState>& pods,
                         const resources::Options& options);
 
-// What is still to be done, for the other steps of `seen`, and why the image that is asked for isn't run.
-// Sets seen->upgrade, for status.upgrade.
+// Returns the steps that raise feature levels, and a blocked step if the requested image is refused.
+// `seen->steps` must already contain the restarts. Sets `seen->upgrade` to the new status.upgrade. `now_ms`
+// is the wall-clock time.
 std::vector<PlannedStep> PlanUpgradeSteps(const ClusterResource& cluster, const resources::Options& options,
                                           int64_t now_ms, ClusterSighting* seen);
 

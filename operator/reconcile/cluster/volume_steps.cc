@@ -44,7 +44,7 @@ void Annotate(std::string_view key, int64_t bytes, Json* claim) {
 }
 
 void Request(int64_t bytes, Json* claim) {
-  // As it is written in the spec, if it is that.
+  // Keep the spelling of the spec if the size is the same.
   if (api::ParseQuantity(FindString(*claim, kRequest)) == bytes) return;
   (*claim)["spec"]["resources"]["requests"]["storage"] = api::FormatQuantity(bytes);
 }

@@ -1,5 +1,5 @@
-// What is done about the volumes of a Cluster's brokers: their claims grow, and their resizes are followed to
-// the end. Between the Cluster's objects and the decisions in reconcile/volumes. Pure.
+// Pure functions that connect the decisions in reconcile/volumes to the plan of a Cluster. They grow the
+// brokers' claims and track each resize until it completes.
 #pragma once
 
 #include <cstdint>
@@ -17,37 +17,41 @@
 
 namespace dohle::reconcile {
 
+// The state of one existing claim, and the decisions about it.
 struct VolumeFinding {
   int32_t broker = 0;
   std::string volume;
-  Claim claim;  // that there is, and isn't being deleted
+  Claim claim;  // The claim, which is not being deleted.
   VolumeSize size;
   ResizeProgress progress;
-  std::string renewal;  // why the volume is made anew (volumes/renewal.h); ""
+  std::string renewal;  // The reason why the volume must be replaced (volumes/renewal.h), or "".
 };
 using VolumeFindings = std::vector<VolumeFinding>;
 
-// Of the claims that there are of the formation's members. `topology`: null if nobody tells how full they
-// are; nothing grows by itself then.
+// Examines the existing claims of the members of `formation`. `topology` is null if the cluster could not be
+// observed, and no volume grows automatically in that case. `now_ms` is the wall-clock time.
 VolumeFindings FindVolumes(const ClusterResource& cluster, const Formation& formation,
                            const LiveObjects& live, const Topology* topology, int64_t now_ms);
 
-// Puts the sizes into the desired claims, and what they were asked for into all of them. Those that are to be
-// made anew stay as they are until then; new ones are as large as the others have grown.
+// Sets the requested sizes and the size annotations of the claims in `desired`. A claim that is about to be
+// replaced keeps its size, unless it has to grow because it is full. A new claim is as large as the same
+// volume of other brokers has grown.
 void SizeClaims(const api::Storage& storage, const VolumeFindings& findings,
                 std::vector<DesiredObject>* desired);
 
-// Takes the steps by which claims grow out of `steps`, tells why they do, and adds what is to be said of
-// growth that is under way or can't be had. None of them keeps the Cluster from being Ready, and they are
-// best taken last: storage that can't grow refuses them.
+// Removes the steps that grow claims from `steps` and returns them with their reasons, followed by steps that
+// report resizes in progress, failed resizes and full volumes. All are background steps. The caller should
+// run them last, because storage that cannot be expanded rejects them.
 std::vector<PlannedStep> TakeGrowth(const ClusterResource& cluster, const VolumeFindings& findings,
                                     std::vector<PlannedStep>* steps);
 
-// Restarts, as the roll allows them, the brokers whose file systems grow only when they are mounted anew.
+// Adds a restart step for each broker whose file system only grows when it is remounted. The rolling restart
+// decides when the step runs.
 void PlanRemounts(const ClusterResource& cluster, const VolumeFindings& findings, const LiveObjects& live,
                   std::vector<PlannedStep>* steps);
 
-// What the API server's refusal of a step means, with what to do; as it is if that isn't known.
+// Adds a remedy to the error `refused` if the API server has rejected the growth of a claim. Returns any
+// other error unchanged.
 Status ExplainRefusal(const PlannedStep& step, Status refused);
 
 }  // namespace dohle::reconcile

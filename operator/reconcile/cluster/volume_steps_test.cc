@@ -16,7 +16,7 @@ constexpr int64_t kNowMs = 1'767'226'200'000;
 
 class VolumeStepsTest : public testing::Test {
  protected:
-  // What is planned for a Cluster with that storage, of what is live.
+  // Returns the plan for a Cluster with the given storage, based on the objects in live_.
   std::string Plan(const std::string& storage, const Topology* topology = nullptr) {
     const ClusterResource cluster = TestCluster(R"({"storage":)" + storage + "}");
     const Formation formation = FormationOf(cluster, live_, nullptr);
@@ -29,7 +29,7 @@ class VolumeStepsTest : public testing::Test {
     for (PlannedStep& step : growth) steps_.push_back(std::move(step));
     return ToText(steps_);
   }
-  // Takes them.
+  // Applies the steps of the last plan.
   void Act(const Json& claim_status = Json::object()) {
     for (const PlannedStep& step : steps_) {
       if (step.body == nullptr) continue;
@@ -108,7 +108,7 @@ TEST_F(VolumeStepsTest, GrowsAFullVolumeUpToItsLimit) {
   EXPECT_EQ(Plan(storage, nullptr), "") << "what was grown stays";
 }
 
-TEST_F(VolumeStepsTest, ClaimsOfOlderOperatorsAreToldTheirSize) {
+TEST_F(VolumeStepsTest, AnnotatesSizeOnClaimsOfOlderOperators) {
   const ClusterResource cluster = TestCluster();
   live_ = AsAsked(cluster);
   EXPECT_EQ(Plan(k10),
@@ -116,7 +116,7 @@ TEST_F(VolumeStepsTest, ClaimsOfOlderOperatorsAreToldTheirSize) {
             "metadata.annotations.dohle.dev/size differs from what is asked\n");
 }
 
-TEST_F(VolumeStepsTest, ARefusalOfGrowthSaysWhatToDo) {
+TEST_F(VolumeStepsTest, AddsRemedyToRejectedGrowth) {
   Plan(k10);
   Act(Has("10Gi"));
   Plan(k20);

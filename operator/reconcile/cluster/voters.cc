@@ -32,8 +32,8 @@ class Chooser {
   }
 
  private:
-  // The same node follows with another directory: that voter is no more. The leader goes on to tell of one
-  // that it has removed for some minutes; that doesn't replace the one that came after it.
+  // Returns true if the voter's node is now an observer with another directory ID. The leader keeps reporting
+  // a removed voter as an observer for some minutes, so only a more recent observer counts.
   bool Replaced(const QuorumVoter& voter) const {
     if (voter.id == quorum_.leader) return false;
     return std::any_of(quorum_.observers.begin(), quorum_.observers.end(), [&](const QuorumVoter& o) {
@@ -56,15 +56,16 @@ class Chooser {
     return std::count_if(quorum_.voters.begin(), quorum_.voters.end(),
                          [&](const QuorumVoter& voter) { return Stays(voter) && RackOf(voter.id) == rack; });
   }
-  // The leader goes on to tell of a node's earlier disk, as if that had only just been there. Who made that a
-  // voter would wait for its vote for good.
+  // Returns true if `observer` is an old disk of a node that has a newer one. The leader keeps reporting the
+  // old disk for a while, and as a voter it would never respond.
   bool Superseded(const QuorumVoter& observer) const {
     return std::any_of(quorum_.observers.begin(), quorum_.observers.end(), [&](const QuorumVoter& o) {
       return o.id == observer.id && o.directory != observer.directory && o.ms_since_caught_up >= 0 &&
              o.ms_since_caught_up < observer.ms_since_caught_up;
     });
   }
-  // Of the racks with the fewest voters, the lowest id.
+  // Returns the observer to add: the one with the lowest ID in the racks with the fewest voters. It may be
+  // null.
   const QuorumVoter* Joins() const {
     const QuorumVoter* best = nullptr;
     const auto cost = [&](const QuorumVoter& o) { return std::make_tuple(VotersIn(RackOf(o.id)), o.id); };
@@ -77,8 +78,8 @@ class Chooser {
     }
     return best;
   }
-  // Who is no use first, then who leaves, then of the racks with the most voters the highest id; the leader
-  // last.
+  // Returns the voter to remove, or null. The leader comes last. Among the others, the order is voters that
+  // cannot stay, lagging voters, voters in the racks with the most voters, and the highest ID.
   const QuorumVoter* Goes() const {
     const QuorumVoter* best = nullptr;
     const auto cost = [&](const QuorumVoter& v) {
@@ -89,17 +90,18 @@ class Chooser {
     for (const QuorumVoter& voter : quorum_.voters) there += Stays(voter) ? 1 : 0;
     for (const QuorumVoter& voter : quorum_.voters) {
       const bool gone = !candidates_.contains(voter.id) || Replaced(voter);
-      // One that is only away is kept until another has taken its place.
+      // An unreachable voter is kept until another node has taken its place.
       const bool replaced = Away(voter) && there >= wanted_;
       const bool surplus = Stays(voter) && there > wanted_;
       if (!gone && !replaced && !surplus) continue;
-      // It agrees until somebody else does.
+      // A departing voter that is caught up keeps voting until it has a successor.
       if (gone && !Replaced(voter) && CaughtUp(voter) && there < wanted_) continue;
       if (best == nullptr || cost(voter) < cost(*best)) best = &voter;
     }
     return best;
   }
-  // Whether those that are caught up are a majority of the voters without `without` and with one more.
+  // Returns true if a caught-up majority remains after removing `without`, which may be null, and after
+  // adding a caught-up voter if `one_more` is true.
   bool Survives(const QuorumVoter* without, bool one_more) const {
     size_t voters = one_more ? 1 : 0;
     size_t agree = voters;

@@ -1,10 +1,12 @@
-// Who votes in the metadata quorum: one change at a time (KIP-853), each only when the quorum survives it.
-// Pure.
+// Chooses the voters of the metadata quorum (KIP-853). The voters change one at a time, and only if a
+// caught-up majority remains afterwards.
 //
-// A voter is added before another one is removed, so that there are never fewer than before. A voter must go
-// when its broker leaves or isn't there any more, when its disk was replaced (the same node follows under
-// another directory id), or when it has been away for long and somebody else can take its place; and when
-// there are more voters than wanted. The active controller goes last.
+// A new voter is added before a healthy one is removed, so that the quorum does not shrink in between. The
+// active controller is removed last. A voter is removed in these cases:
+// - Its node is being removed or no longer exists.
+// - Its disk was replaced, so that the same node is an observer with another directory ID.
+// - It has been unreachable for a long time, and another node has taken its place.
+// - There are more voters than desired.
 #pragma once
 
 #include <cstdint>
@@ -18,18 +20,20 @@
 
 namespace dohle::reconcile {
 
-// A voter that is further behind doesn't count as one that can agree.
+// A node counts as caught up if it had the entire metadata log within this time.
 inline constexpr int64_t kCaughtUpMs = 10'000;
-// A voter that was away for so long is replaced.
+// A voter that has been unreachable for this long is replaced.
 inline constexpr int64_t kLostVoterMs = 120'000;
 
-// Voters that an active controller has never heard of: it began to lead when they were away already, as where
-// the node that was lost led itself. For how long isn't told then, and is counted here; an operator that
-// starts anew counts anew. One for each Cluster, one executor.
+// Measures how long voters have been unreachable when the active controller cannot report it. That happens if
+// a voter was already down when the controller was elected, for example because it was the previous leader.
+// The timers start again when the operator restarts.
+//
+// Use one object for each Cluster. It is not thread-safe and must be used on one executor.
 class SilentVoters {
  public:
-  // Fills in how long they have been silent, once that is longer than kLostVoterMs. `now_ms`: any clock that
-  // only goes forward.
+  // Sets ms_since_caught_up for the voters whose value has been unknown for more than kLostVoterMs. `now_ms`
+  // may come from any monotonic clock.
   void Look(int64_t now_ms, QuorumPlace* quorum);
 
  private:
@@ -41,15 +45,17 @@ struct VoterChange {
     kNone,
     kAdd,
     kRemove,
-    kWait,  // a change is wanted and not safe now; `reason` says why
+    kWait,  // A change is needed but is not safe yet.
   };
   Kind kind = Kind::kNone;
   NodeId id = kNoNode;
   DirectoryId directory;
-  std::string reason;  // a sentence
+  std::string reason;  // The reason why the change is needed or, for kWait, why it has to wait.
 };
 
-// `wanted` of the `candidates` (brokers that are there and stay, by id, with their racks) shall vote.
+// Returns the next change towards `wanted` voters. `candidates` maps the nodes that may be voters to their
+// racks, over which the voters are spread. Returns kNone for a static quorum or one without a leader. The
+// function is pure.
 VoterChange NextVoterChange(const QuorumPlace& quorum, const std::map<NodeId, std::string>& candidates,
                             int32_t wanted);
 

@@ -26,7 +26,7 @@ std::string Next(TestTopology& topology, const Racks& candidates, int32_t wanted
   return fmt::format("{} {}: {}", kinds[static_cast<int>(change.kind)], change.id.value(), change.reason);
 }
 
-TEST(VotersTest, NothingIfAllIsAsWanted) {
+TEST(VotersTest, MakesNoChangeToCorrectOrStaticQuorum) {
   TestTopology three({0, 1, 2, 3}, {0, 1, 2});
   EXPECT_EQ(Next(three, Brokers({0, 1, 2, 3}), 3), "");
   TestTopology fixed({0, 1, 2});
@@ -36,7 +36,7 @@ TEST(VotersTest, NothingIfAllIsAsWanted) {
   EXPECT_EQ(Next(fixed, Brokers({0}), 1), "");
 }
 
-TEST(VotersTest, GrowsOneByOneWithThoseThatAreCaughtUp) {
+TEST(VotersTest, AddsCaughtUpObserversOneAtATime) {
   TestTopology one({0, 1, 2}, {0});
   EXPECT_EQ(Next(one, Brokers({0, 1, 2}), 3), "add 1: 1 of 3 voters are there");
   one.Behind(1, kCaughtUpMs + 1);
@@ -45,7 +45,7 @@ TEST(VotersTest, GrowsOneByOneWithThoseThatAreCaughtUp) {
   EXPECT_EQ(Next(one, Brokers({0, 1, 2}), 3), "");
 }
 
-TEST(VotersTest, TheDiskThatANodeHadBeforeNeverJoins) {
+TEST(VotersTest, NeverAddsPreviousDiskOfNode) {
   TestTopology topology({0, 1, 2}, {0, 1});
   auto& observers = topology->quorum.observers;
   observers.insert(observers.begin(), {NodeId(2), DirectoryId(9, 9), 90, 3'000});
@@ -53,7 +53,7 @@ TEST(VotersTest, TheDiskThatANodeHadBeforeNeverJoins) {
   EXPECT_EQ(NextVoterChange(topology->quorum, Brokers({0, 1, 2}), 3).directory, TestTopology::DirectoryOf(2));
 }
 
-TEST(VotersTest, ShrinksToThoseThatStayTheLeaderLast) {
+TEST(VotersTest, RemovesDepartingVotersWithLeaderLast) {
   TestTopology three({0, 1, 2});
   three->quorum.leader = NodeId(2);
   EXPECT_EQ(Next(three, Brokers({0}), 1), "remove 1: it leaves, is gone, or isn't to vote any more");
@@ -74,7 +74,7 @@ TEST(VotersTest, ALeavingVoterWaitsForItsSuccessor) {
   EXPECT_EQ(Next(after, Brokers({0, 1, 3}), 3), "remove 2: it leaves, is gone, or isn't to vote any more");
 }
 
-TEST(VotersTest, OneThatIsGoneNeedNotWait) {
+TEST(VotersTest, RemovesLostVoterWithoutSuccessor) {
   TestTopology topology({0, 1, 2});
   topology.Behind(2, 20'000);
   EXPECT_EQ(Next(topology, Brokers({0, 1}), 3), "remove 2: it leaves, is gone, or isn't to vote any more");
@@ -83,27 +83,27 @@ TEST(VotersTest, OneThatIsGoneNeedNotWait) {
 TEST(VotersTest, NothingChangesWithoutAMajority) {
   TestTopology topology({0, 1, 2, 3}, {0, 1, 2});
   topology.Behind(1, 20'000).Behind(2, 20'000);
-  // With 3 as a fourth only two of four would agree.
+  // With node 3 as a fourth voter, only two of four would be caught up.
   EXPECT_EQ(Next(topology, Brokers({0, 1, 3}), 3),
             "wait 3: node 3 can't become a voter before a majority is caught up");
   EXPECT_EQ(Next(topology, Brokers({0}), 1),
             "wait 2: voter 2 can't go before a majority of the others is caught up");
 }
 
-TEST(VotersTest, ALostDiskIsAnotherVoter) {
+TEST(VotersTest, ReplacesVoterWhoseDiskChanged) {
   TestTopology topology({0, 1, 2});
   topology->quorum.observers.push_back({NodeId(2), DirectoryId(8, 8), 100, 0});
   topology.Behind(2, 0);
   EXPECT_EQ(Next(topology, Brokers({0, 1, 2}), 3), "remove 2: it came back with another disk");
   topology->quorum.voters.pop_back();
   EXPECT_EQ(Next(topology, Brokers({0, 1, 2}), 3), "add 2: 2 of 3 voters are there");
-  // The one that was removed is still told of for a while, by what was heard of it last.
+  // The leader keeps reporting the removed voter for a while, with the time of its last contact.
   topology->quorum.voters.push_back({NodeId(2), DirectoryId(8, 8), 100, 0});
   topology->quorum.observers = {{NodeId(2), TestTopology::DirectoryOf(2), 90, 40'000}};
   EXPECT_EQ(Next(topology, Brokers({0, 1, 2}), 3), "");
 }
 
-TEST(VotersTest, AVoterThatIsLongAwayIsReplacedIfSomebodyCan) {
+TEST(VotersTest, ReplacesUnreachableVoterIfCandidateExists) {
   TestTopology topology({0, 1, 2, 3}, {0, 1, 2});
   topology.Behind(1, kLostVoterMs);
   EXPECT_EQ(Next(topology, Brokers({0, 1, 2, 3}), 3), "");
@@ -117,7 +117,7 @@ TEST(VotersTest, AVoterThatIsLongAwayIsReplacedIfSomebodyCan) {
   EXPECT_EQ(Next(alone, Brokers({0, 1, 2}), 3), "");
 }
 
-// As where the active controller itself was lost: the next one has never heard of it.
+// This happens when the active controller itself is lost, because its successor has never heard from it.
 TEST(VotersTest, AVoterThatTheLeaderNeverHeardOfIsLostAfterTheSameTime) {
   SilentVoters silent;
   TestTopology topology({0, 1, 2, 3}, {0, 1, 2});
@@ -130,7 +130,7 @@ TEST(VotersTest, AVoterThatTheLeaderNeverHeardOfIsLostAfterTheSameTime) {
   EXPECT_EQ(next(5'000 + kLostVoterMs), "");
   EXPECT_EQ(topology->quorum.voters[1].ms_since_caught_up, -1) << "unknown, not caught up";
   EXPECT_EQ(next(6'000 + kLostVoterMs), "add 3: 2 of 3 voters are there");
-  // It has come back for a moment.
+  // A brief return resets the timer.
   topology.Behind(1, 0);
   silent.Look(7'000 + kLostVoterMs, &topology->quorum);
   EXPECT_EQ(next(8'000 + kLostVoterMs), "");
@@ -147,8 +147,7 @@ TEST(VotersTest, AreSpreadOverRacks) {
   EXPECT_EQ(Next(five, racks, 3), "remove 3: 3 voters are enough");
 }
 
-// From any voters to any wanted, through nodes that fall behind and come back: a majority is always there,
-// and it ends.
+// Starts from random voters and checks that the changes never have to wait and end at the desired voters.
 TEST(VotersTest, ConvergesFromEverywhere) {
   const auto seed = static_cast<unsigned>(env::TestSeed());
   SCOPED_TRACE(seed);
