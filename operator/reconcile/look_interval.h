@@ -1,5 +1,5 @@
-// How often things are looked at though nothing has happened: the more there are, the rarer, so that an
-// operator with thousands of Topics costs at rest no more than one with a few. Pure.
+// Computes the interval of periodic reconciliation. The interval grows with the number of objects, so that an
+// idle operator with thousands of Topics does not cost more than one with a few.
 #pragma once
 
 #include <algorithm>
@@ -9,11 +9,13 @@
 
 namespace dohle::reconcile {
 
-// Up to so many things, `least` holds.
+// The number of objects up to which the minimum interval applies.
 inline constexpr size_t kThingsAtFullRate = 1000;
 inline constexpr absl::Duration kLongestLook = absl::Minutes(2);
 
-// `things`: topics or partitions, of all clusters together. Never below `least`, nor above kLongestLook.
+// Returns the interval between periodic passes over `things` objects (the topics or partitions of all
+// clusters together). The result is `least` up to kThingsAtFullRate objects and then grows proportionally up
+// to kLongestLook. It is never below `least`, even if `least` exceeds kLongestLook.
 inline absl::Duration LookInterval(absl::Duration least, size_t things) {
   const double share = static_cast<double>(things) / kThingsAtFullRate;
   return std::max(least, std::min(least * std::max(share, 1.0), kLongestLook));

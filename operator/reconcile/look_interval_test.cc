@@ -5,7 +5,7 @@
 namespace dohle::reconcile {
 namespace {
 
-TEST(LookInterval, GrowsWithWhatThereIsToLookAt) {
+TEST(LookInterval, GrowsWithNumberOfObjects) {
   EXPECT_EQ(LookInterval(absl::Seconds(5), 0), absl::Seconds(5));
   EXPECT_EQ(LookInterval(absl::Seconds(5), kThingsAtFullRate), absl::Seconds(5));
   EXPECT_EQ(LookInterval(absl::Seconds(5), 10'000), absl::Seconds(50));

@@ -1,5 +1,5 @@
-// How long something has lasted, in a sentence that is stored: it changes a few times and no more, as each
-// change is a write and wakes everybody who watches. Pure.
+// Formats durations for status messages. The text changes only a few times as a duration grows, because each
+// change of a status is a write to the API server and wakes all watchers.
 #pragma once
 
 #include <fmt/core.h>
@@ -12,7 +12,8 @@
 
 namespace dohle::reconcile {
 
-// "15 s", "2 min", "6 h": the greatest that isn't more.
+// Rounds `ms` milliseconds down to one of a few fixed steps and returns text such as "15 s", "2 min" or "6
+// h". The largest step is 24 h.
 inline std::string RoughDuration(int64_t ms) {
   constexpr std::array<int64_t, 13> kSeconds = {1,   5,   10,   15,   30,    60,   120,
                                                 300, 600, 1800, 3600, 21600, 86400};

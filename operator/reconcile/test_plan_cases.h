@@ -1,5 +1,8 @@
-// Golden cases of planners, for tests. A file of them: a name, a scene, `----`, what is planned, a blank
-// line. DOHLE_REWRITE_TESTDATA=1 writes what was planned into the file instead: look at the difference.
+// Support for golden tests of planners. Each case in a golden file consists of a line with its name, the
+// input, a line `----`, and the expected plan. A blank line separates the cases.
+//
+// With DOHLE_REWRITE_TESTDATA=1, a test writes the actual plans into the file instead of comparing them.
+// Review the diff afterwards.
 #pragma once
 
 #include <fmt/core.h>
@@ -37,7 +40,8 @@ inline std::vector<PlanCase> ReadPlanCases(const std::string& file) {
   return cases;
 }
 
-// `plan` makes the text of a case, and may expect more of it.
+// Checks every case in `file`. `plan` returns the actual plan of a case as text and may make further
+// assertions. The file must contain more than 15 cases.
 inline void CheckPlanCases(const std::string& file, const std::function<std::string(const PlanCase&)>& plan) {
   const std::vector<PlanCase> cases = ReadPlanCases(file);
   ASSERT_GT(cases.size(), 15U);

@@ -7,7 +7,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// Between a namespace and bootstrap servers; no Cluster can be called so.
+// Marks bootstrap servers in a key. The name of a Cluster cannot begin with this character.
 constexpr char kServersMark = '=';
 
 }  // namespace
@@ -72,7 +72,7 @@ env::Task<void> TopicController::Loop(Group* group) {
     group->wake = std::make_shared<env::OneShot<bool>>();
     const auto linger = group->wake;
     co_await linger->WaitFor(kTopicLinger);
-    // Changes from here on wake the wait below.
+    // Any change from this point on interrupts the wait at the end of the loop.
     group->wake = std::make_shared<env::OneShot<bool>>();
     group->changed = false;
     if (stopped_) break;
@@ -80,12 +80,12 @@ env::Task<void> TopicController::Loop(Group* group) {
     TopicInputs inputs = InputsOf(*group);
     const absl::Duration again = co_await group->reconciler->RunOnce(std::move(inputs));
     if (parts_.observer) parts_.observer("topic", OkStatus(), parts_.executor.clock().Now() - began);
-    // The last Topic went a while ago. A new one begins anew.
+    // End the loop some time after the last Topic was deleted. A new Topic creates a new group.
     if (!group->changed && group->reconciler->idle() && topics_.Under(group->key).empty()) break;
     const auto wake = group->wake;
     if (!group->changed && !stopped_) co_await wake->WaitFor(again);
   }
-  // Stop looks at all that there are.
+  // Stop() iterates over the groups, so they must not be erased during shutdown.
   if (!stopped_) groups_.erase(std::string(group->key));
   if (--running_ == 0 && all_ended_ != nullptr) all_ended_->Set(true);
 }

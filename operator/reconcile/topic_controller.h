@@ -1,5 +1,7 @@
-// The Topics' whole machine: one informer for all, and for each Kafka cluster that they name a reconciler
-// with a loop of its own, woken by what changes. One executor.
+// The controller for Topic resources. It has one informer for all Topics. For each Kafka cluster that the
+// Topics refer to, it runs a TopicReconciler in a separate loop, which wakes up when something changes.
+//
+// TopicController is not thread-safe. It must be used on one executor.
 #pragma once
 
 #include <functional>
@@ -18,47 +20,51 @@
 
 namespace dohle::reconcile {
 
-// Changes that come together are dealt with together.
+// The delay before each reconcile pass. Changes that arrive during this time are handled in the same pass.
 inline constexpr absl::Duration kTopicLinger = absl::Milliseconds(20);
 
 class TopicController {
  public:
+  // The dependencies of the controller. In the callbacks, `key` is the KafkaKey() of a Kafka cluster.
   struct Parts {
     env::Env& env;
     env::Executor& executor;
     k8s::Client& client;
     EventSink& events;
-    std::string ns;                 // "" = all
-    std::function<bool()> may_act;  // does this operator lead?
-    // The Kafka cluster behind a Cluster resource, as it is now.
+    std::string ns;                 // The namespace to watch, or "" for all namespaces.
+    std::function<bool()> may_act;  // Returns true if this operator is the elected leader.
+    // Returns the current address and state of the Kafka cluster that a Cluster resource describes.
     std::function<KafkaCluster(const k8s::ObjectName& cluster)> locate;
-    // What is measured of a topic, if anything is yet. May be empty.
+    // Returns the measurements of a topic, or nullopt if there are none yet. This callback is optional.
     std::function<std::optional<TopicMeasures>(const std::string& key, const std::string& topic)> measures;
     runtime::ReconcileObserver observer;
-    // What autoscaling asks of a topic. May be empty.
+    // Returns the autoscaler's decision for a topic, if there is one. This callback is optional.
     std::function<std::optional<TopicScaling>(const std::string& key, const std::string& topic)> scaling;
-    // Whether replicas of these topics of a Cluster may be copied (copy_permits.h). May be empty: always.
+    // Returns true if the replicas of these topics may be copied now (see copy_permits.h). If this callback
+    // is not set, copying is always allowed.
     std::function<bool(const std::string& key, const std::set<std::string>& topics)> may_copy;
   };
-  // What is referred to outlives the controller.
+  // The objects that `parts` refers to must outlive the controller.
   explicit TopicController(Parts parts);
 
+  // Starts the informer, which runs until `stop` is signalled. Nothing is reconciled before Act() is called.
   void Watch(env::StopSignal& stop);
-  // Begins to act; once it may lead, and again whenever it leads anew.
+  // Starts to reconcile all Topics. Call it each time that this operator becomes the leader.
   void Act();
-  // Takes nothing more; ends when what is under way has ended. After stop.Stop().
+  // Stops accepting work and completes when all reconcile loops have ended. Call it after signalling the
+  // StopSignal that was passed to Watch().
   env::Task<void> Stop();
 
-  // Something about the Cluster has changed that its Topics may wait for.
+  // Notifies the controller that a Cluster has changed, so that its Topics are reconciled again.
   void ClusterChanged(const k8s::ObjectName& cluster);
 
-  // Autoscaling asks something new of Topics of this Kafka cluster.
+  // Notifies the controller that the autoscaler has new decisions for Topics of the Kafka cluster `key`.
   void ScalingChanged(const std::string& key) { Wake(key); }
 
   bool synced() const { return topics_.synced(); }
   const runtime::Informer<TopicResource>& topics() const { return topics_; }
 
-  // One Kafka cluster that Topics name; the key is "NS/CLUSTER", or "NS/=" and bootstrap servers.
+  // The reconcile loop of one Kafka cluster. `key` is the KafkaKey() of its Topics.
   struct Group {
     explicit Group(std::string k) : key(std::move(k)) {}
     const std::string key;
@@ -67,7 +73,7 @@ class TopicController {
     bool changed = true;
     bool running = false;
   };
-  // Those that Topics name, and a while after the last Topic.
+  // Returns the groups by key. A group is removed some time after its last Topic has been deleted.
   const std::map<std::string, std::unique_ptr<Group>>& groups() const { return groups_; }
 
  private:
@@ -86,7 +92,8 @@ class TopicController {
   std::shared_ptr<env::OneShot<bool>> all_ended_;
 };
 
-// Pure: the key of the Kafka cluster that a Topic names; "" if its spec names none.
+// Returns the key of the Kafka cluster that `topic` refers to. The key is "NAMESPACE/CLUSTER" for a Cluster
+// resource, "NAMESPACE/=SERVERS" for explicit bootstrap servers, and "" if the spec names neither.
 std::string KafkaKey(const TopicResource& topic);
 
 }  // namespace dohle::reconcile
