@@ -1,8 +1,9 @@
-// The Cluster resource: what its user asks for and what the operator answers. Plain data.
+// The spec and the status of the Cluster resource, as plain data.
 //
-// The fields are described once, in cluster_fields.cc: from there come the CRD (crd.h), decoding with
-// defaults (decode.h) and the reference in docs/. A struct as made is what an empty spec means. What CEL
-// rules in the CRD hold is held by decoding a second time, for objects stored under an older CRD.
+// cluster_fields.cc and cluster_status_fields.cc describe each field once. The CRD (crd.h), decoding with
+// defaults (decode.h) and the reference in docs/ are derived from these descriptions. A default-constructed
+// struct has the values of an empty spec. Decoding checks the CEL rules of the CRD again, because an object
+// may have been stored under an older CRD.
 #pragma once
 
 #include <cstdint>
@@ -15,145 +16,177 @@
 
 namespace dohle::api {
 
-using StringPairs = std::vector<std::pair<std::string, std::string>>;  // sorted by key
+// A map from strings to strings, sorted by key.
+using StringPairs = std::vector<std::pair<std::string, std::string>>;
 
-// A piece of a Kubernetes type that the operator hands on as it came (an affinity, a list of tolerations):
-// its JSON, or "" if it isn't set.
+// The JSON text of a Kubernetes value that the operator passes on unchanged, such as an affinity or a list of
+// tolerations. An empty string means that the value is not set.
 using RawJson = std::string;
 
+// Selects whether data (claims or a topic) is deleted or kept when its owner is removed.
 enum class DeletionPolicy { kDelete, kRetain };
 
-// A volume that gets full grows.
+// Configures the automatic expansion of volumes that are getting full.
 struct AutoGrow {
-  std::string max_size;  // a quantity
+  std::string max_size;  // The largest size, as a Kubernetes quantity.
+  // A volume grows when more than this percentage of it is used.
   int32_t when_used_percent = 80;
-  int32_t step_percent = 25;  // of what it is, at least
+  // The smallest step by which a volume grows, in percent of its current size.
+  int32_t step_percent = 25;
 };
 
+// One volume of each broker. The volume holds one log directory (log.dirs).
 struct StorageVolume {
-  std::string name = "data";                      // the claim is called data-CLUSTER-ID
-  std::string size = "10Gi";                      // a Kubernetes quantity
-  std::optional<std::string> storage_class_name;  // unset: the default class
-  std::optional<AutoGrow> auto_grow;              // unset: that of the storage
+  std::string name = "data";                      // The claim of broker N is called NAME-CLUSTER-N.
+  std::string size = "10Gi";                      // A Kubernetes quantity.
+  std::optional<std::string> storage_class_name;  // If unset, a new claim uses the default StorageClass.
+  std::optional<AutoGrow> auto_grow;              // If unset, Storage::auto_grow applies.
 };
 
 struct Storage {
-  std::vector<StorageVolume> volumes = {StorageVolume{}};      // log.dirs, one directory each; at least one
-  std::optional<AutoGrow> auto_grow;                           // of volumes without one of their own
-  DeletionPolicy deletion_policy = DeletionPolicy::kRetain;    // of the claims, when the Cluster is deleted
-  DeletionPolicy scale_down_policy = DeletionPolicy::kRetain;  // of those of a broker that is taken away
+  std::vector<StorageVolume> volumes = {StorageVolume{}};  // Contains at least one volume.
+  // Applies to the volumes that have no auto_grow of their own.
+  std::optional<AutoGrow> auto_grow;
+  // Selects what happens to the claims when the Cluster is deleted.
+  DeletionPolicy deletion_policy = DeletionPolicy::kRetain;
+  // Selects what happens to the claims of a broker that is removed.
+  DeletionPolicy scale_down_policy = DeletionPolicy::kRetain;
 };
 
 enum class ListenerType { kInternal, kNodePort, kLoadBalancer };
 
 struct Listener {
-  std::string name = "internal";  // Kafka's listener name is the same in capitals
-  int32_t port = 9092;            // inside the pod and of the bootstrap Service
+  std::string name = "internal";  // Kafka sees this name in upper case.
+  int32_t port = 9092;            // The port of the container and of the bootstrap Service.
   ListenerType type = ListenerType::kInternal;
-  // What clients are told to connect to; kAdvertisedPlaceholders in validate.h may stand in it. Unset: what
-  // fits the type (the pod's DNS name; the node's address; the load balancer's).
+  // The address that brokers advertise to clients. It may contain placeholders (see kAdvertisedPlaceholders
+  // in validate.h). If unset, brokers advertise the address of the Pod, the node or the load balancer,
+  // depending on `type`.
   std::optional<std::string> advertised_host;
   std::optional<std::string> advertised_port;
-  std::optional<int32_t> node_port;  // of the bootstrap Service; unset: Kubernetes chooses
+  // The node port of the bootstrap Service. If unset, Kubernetes chooses one.
+  std::optional<int32_t> node_port;
 };
 
+// The timing of a liveness or readiness probe.
 struct Probe {
   int32_t period_seconds = 5;
   int32_t timeout_seconds = 3;
   int32_t failure_threshold = 6;
 };
 
-// What the operator changes by itself, of a Cluster or a Topic, and why.
+// The latest decision of the autoscaler of a Cluster or a Topic.
 struct AutoscalingStatus {
-  int32_t wanted = 0;     // brokers, or partitions
-  std::string reason;     // CamelCase
-  std::string message;    // a sentence with the figures that led to it, as they were then
-  int64_t since_ms = 0;   // that wanted and reason are these
-  int64_t scaled_ms = 0;  // the last change that was made; 0 = none yet
+  int32_t wanted = 0;     // The number of brokers or partitions that the load needs.
+  std::string reason;     // One CamelCase word.
+  std::string message;    // An explanation with the measurements at the time of the decision.
+  int64_t since_ms = 0;   // The Unix time at which `wanted` and `reason` got their current values.
+  int64_t scaled_ms = 0;  // The Unix time of the last scaling, or 0 if there was none.
 };
 
 inline constexpr int32_t kMaxBrokers = 100;
-// Node ids of dedicated controllers begin here: beyond those of all brokers.
+// The node id of the first dedicated controller. It is higher than the id of any broker.
 inline constexpr int32_t kFirstControllerId = 1000;
 inline constexpr int32_t kMaxControllers = 9;
-inline constexpr int32_t kMetricsPort = 9404;     // /metrics, /healthz, /readyz of every broker
-inline constexpr int32_t kControllerPort = 9093;  // of the quorum
+inline constexpr int32_t kMetricsPort = 9404;     // Serves /metrics, /healthz and /readyz on every broker.
+inline constexpr int32_t kControllerPort = 9093;  // Carries the traffic of the metadata quorum.
 
 enum class BalanceMode { kAuto, kApprove, kOff };
 
 inline constexpr const char* kAutoThrottle = "Auto";  // Uses the spare capacity of the network.
 inline constexpr const char* kNoThrottle = "Disabled";
 
-// How replicas are moved between brokers.
+// Configures how the operator moves replicas between brokers.
 struct Balance {
-  BalanceMode mode = BalanceMode::kAuto;  // of what is moved to even out loads
+  // Applies only to moves that even out the load, not to moves that drain a broker, for example.
+  BalanceMode mode = BalanceMode::kAuto;
+  // The percentage by which the load of a broker may differ from the mean of all brokers.
   int32_t tolerance_percent = 10;
+  // The largest number of partitions that are copied at the same time.
   int32_t max_moves_in_flight = 50;
-  std::string throttle = kAutoThrottle;  // of what is copied, for each broker, a second; or a quantity
-  std::string network_bytes_per_second = "125M";  // a quantity; of a broker, each way
+  // The limit for each broker's reassignment traffic. It is kAutoThrottle, kNoThrottle, or a Kubernetes
+  // quantity of bytes per second.
+  std::string throttle = kAutoThrottle;
+  // The capacity of a broker's network in each direction, as a Kubernetes quantity.
+  std::string network_bytes_per_second = "125M";
 };
 
-// Of brokers. At least one target is set.
+// Configures the autoscaling of brokers. At least one target is set.
 struct ClusterAutoscaling {
   int32_t min_brokers = 1;
   int32_t max_brokers = 0;
-  std::optional<std::string> target_bytes_per_second;  // a quantity; in and out, of clients, of each broker
+  // The target for the traffic of clients to and from each broker, as a Kubernetes quantity.
+  std::optional<std::string> target_bytes_per_second;
   std::optional<int32_t> target_cpu_percent, target_disk_percent;
+  // The time for which the load must require more brokers (out) or fewer brokers (in) before the autoscaler
+  // acts.
   int32_t out_stabilization_seconds = 60, in_stabilization_seconds = 1800;
   int32_t cooldown_seconds = 300;
+  // If true, the autoscaler reports its decisions but does not change `brokers`.
   bool dry_run = false;
 };
 
-// How brokers are restarted when what they run with has changed.
+// Configures the rolling restart that follows a change to the brokers' settings.
 struct Roll {
-  std::string max_unavailable = "33%";  // at once, in percent of the brokers (rounded up) or as a number
-  bool canary = true;                   // whether records on their way tell if clients notice
-  int32_t ready_timeout_seconds = 600;  // a broker that isn't ready for longer halts it
+  // The largest number of brokers that restart at the same time, as a number or as a percentage of all
+  // brokers, which is rounded up.
+  std::string max_unavailable = "33%";
+  // If true, the operator sends test records during the restart, and halts if it cannot read them back.
+  bool canary = true;
+  // The rolling restart halts if a restarted broker takes longer than this to become ready.
+  int32_t ready_timeout_seconds = 600;
 };
 
 enum class HealingMode { kAuto, kReport };
 
-// What becomes of brokers that don't come back by themselves.
+// Configures how the operator repairs brokers that do not recover on their own.
 struct Healing {
   HealingMode mode = HealingMode::kAuto;
-  int32_t replace_after_seconds = 300;  // claims whose volume can't be used for so long
+  // The operator replaces a claim whose volume has been unusable for this long.
+  int32_t replace_after_seconds = 300;
 };
 
-// Nodes that are controllers and nothing else; no broker votes then.
+// Configures nodes that have only the controller role. If a cluster has them, no broker is a voter.
 struct DedicatedControllers {
-  int32_t replicas = 3;                                                   // odd; all of them vote
-  std::string size = "10Gi";                                              // of the volume of each, a quantity
-  std::optional<std::string> storage_class_name;                          // unset: the default class
-  RawJson resources = R"({"requests":{"cpu":"100m","memory":"128Mi"}})";  // core/v1 ResourceRequirements
+  int32_t replicas = 3;       // An odd number. All of them are voters.
+  std::string size = "10Gi";  // The size of each controller's volume, as a Kubernetes quantity.
+  std::optional<std::string> storage_class_name;  // If unset, a new claim uses the default StorageClass.
+  // The core/v1 ResourceRequirements of each controller.
+  RawJson resources = R"({"requests":{"cpu":"100m","memory":"128Mi"}})";
 };
 
-// What comes with another operator, if the spec names no image.
+// Selects whether a Cluster without `image` keeps its image or follows the default of an upgraded operator.
 enum class DefaultImage { kKeep, kFollow };
 
-// When feature levels are raised after an upgrade of the brokers.
+// Selects whether feature levels are raised automatically or on approval after an upgrade of the brokers.
 enum class FeatureMode { kAuto, kManual };
 
 struct Upgrade {
-  int32_t soak_seconds = 86'400;  // for which all brokers run a version before its levels are raised
+  // The time for which all brokers must run a new version before the operator raises the feature levels.
+  int32_t soak_seconds = 86'400;
   FeatureMode features = FeatureMode::kAuto;
   DefaultImage default_image = DefaultImage::kKeep;
 };
 
 struct ClusterSpec {
   int32_t brokers = 1;
-  std::optional<int32_t> controllers;  // how many brokers vote; unset: by their number
+  // The number of brokers that are also voters. If unset, it depends on the number of brokers.
+  std::optional<int32_t> controllers;
   std::optional<DedicatedControllers> dedicated_controllers;
-  std::string image;  // "": the one that it runs, at first the operator's default (--broker-image)
+  // If empty, the brokers keep their image, and a new cluster uses the operator's default (--broker-image).
+  std::string image;
   std::string image_pull_policy = "IfNotPresent";
   Storage storage;
   std::vector<Listener> listeners = {Listener{}};
-  StringPairs config;                                                     // Kafka's broker properties
-  RawJson resources = R"({"requests":{"cpu":"100m","memory":"128Mi"}})";  // core/v1 ResourceRequirements
+  StringPairs config;  // Kafka's broker properties.
+  // The core/v1 ResourceRequirements of each broker.
+  RawJson resources = R"({"requests":{"cpu":"100m","memory":"128Mi"}})";
   Probe liveness;
   Probe readiness;
-  std::optional<std::string> rack_topology_key;                // a node label
-  RawJson image_pull_secrets;                                  // core/v1 LocalObjectReferences
-  RawJson affinity, tolerations, topology_spread_constraints;  // core/v1; unset affinity: spread over nodes
+  std::optional<std::string> rack_topology_key;  // The node label whose value becomes broker.rack.
+  RawJson image_pull_secrets;                    // A list of core/v1 LocalObjectReference.
+  // The core/v1 fields of the same names. If `affinity` is unset, the brokers prefer different nodes.
+  RawJson affinity, tolerations, topology_spread_constraints;
   std::string priority_class_name;
   StringPairs node_selector;
   StringPairs pod_labels, pod_annotations, service_labels, service_annotations;
@@ -163,7 +196,9 @@ struct ClusterSpec {
   Roll roll;
   Healing healing;
   Upgrade upgrade;
+  // If true, the operator only reports the status and does not change the cluster.
   bool paused = false;
+  // If true, the operator stops all brokers and keeps their volumes.
   bool hibernated = false;
 };
 
@@ -174,51 +209,56 @@ struct BrokerStatus {
   int64_t leaders = 0, replicas = 0, bytes = 0;
 };
 
-// Of a dedicated controller.
+// The status of a dedicated controller.
 struct ControllerStatus {
   int32_t id = 0;
   std::string pod, node, version;
   bool ready = false;
+  // True if the controller is a voter in the metadata quorum.
   bool votes = false;
-  bool active = false;  // the quorum's leader
+  bool active = false;  // True if the controller is the leader of the quorum.
 };
 
 struct ListenerStatus {
   std::string name;
   std::string type;
-  std::string bootstrap;  // "host:port"
+  std::string bootstrap;  // The bootstrap address, as "host:port".
 };
 
-// One thing the operator is about to do, as shown before it is done.
+// One step that the operator plans to take. The status shows it before it is carried out.
 struct PlanStep {
-  std::string action;      // "CreatePod"
-  std::string object;      // "Pod/quickstart-broker-0"
-  std::string reason;      // a sentence
-  std::string blocked_by;  // a sentence, or ""
+  std::string action;      // The kind of step, such as "CreatePod".
+  std::string object;      // The object that the step changes, such as "Pod/quickstart-broker-0".
+  std::string reason;      // A sentence that explains why the step is needed.
+  std::string blocked_by;  // A sentence that explains why the step must wait. Empty if it can run.
 };
 
-// Plans of movements that even out loads, by id; "" = none.
+// The ids of balancing plans. An empty string means that there is no such plan.
 struct BalanceStatus {
-  std::string plan;      // waits for approval, or is being carried out
-  std::string finished;  // the last one that was approved and carried out
+  std::string plan;      // The plan that waits for approval or is being carried out.
+  std::string finished;  // The last plan that was approved and carried out.
 };
 
-// An image that all brokers ran.
+// An image that all brokers have run.
 struct ImageRecord {
   std::string image, version;
-  StringPairs levels;  // by feature, the highest that its brokers serve; empty = unknown
+  StringPairs levels;  // The highest level that the image supports for each feature. Empty if unknown.
 };
 inline constexpr size_t kMaxImageRecords = 8;
 
 struct UpgradeStatus {
-  std::string image;                // the last one that all brokers ran and were ready with; "" = none yet
-  std::string version;              // likewise; "" = unknown
-  int64_t since_ms = 0;             // that all of them run both; 0 = unknown
-  std::string available;            // the operator's default, if it is another one and the spec names none
-  StringPairs levels;               // by feature, those that are in force
-  std::string levels_of;            // the version whose levels were raised last, or found raised
-  std::string plan;                 // an id: levels that wait for the end of the soak, or for approval
-  std::vector<ImageRecord> images;  // the last kMaxImageRecords, the present one last
+  std::string image;  // The most recent image with which all brokers were ready. Empty if there is none yet.
+  std::string version;   // The broker version in that image. Empty if unknown.
+  int64_t since_ms = 0;  // The Unix time since which all brokers have run that image, or 0 if unknown.
+  // The operator's default image, if the brokers run another image and the spec names none.
+  std::string available;
+  StringPairs levels;  // The level that is in force for each feature.
+  // The version to which the feature levels were last raised, or were found to be raised.
+  std::string levels_of;
+  // The id of a pending raise of the feature levels, which waits for the end of the soak or for approval.
+  std::string plan;
+  // The most recent kMaxImageRecords images. The current image comes last.
+  std::vector<ImageRecord> images;
 };
 
 // A topic that the failure of one broker would make unavailable.
@@ -235,17 +275,18 @@ struct FaultToleranceStatus {
 
 struct ClusterStatus {
   int64_t observed_generation = 0;
-  std::string phase;  // Pending, Creating, Ready, Updating, Degraded, Paused, Hibernated, Deleting, Invalid
+  // One of Pending, Creating, Ready, Updating, Degraded, Paused, Hibernated, Deleting and Invalid.
+  std::string phase;
   std::vector<Condition> conditions;
   int32_t replicas = 0, ready_replicas = 0;
-  std::string selector;  // of the scale subresource
+  std::string selector;  // The label selector of the broker Pods, for the scale subresource.
   std::string cluster_id;
   std::vector<BrokerStatus> brokers;
   std::vector<ControllerStatus> controllers;
   std::vector<ListenerStatus> listeners;
   int64_t offline_partitions = 0, under_replicated_partitions = 0;
   FaultToleranceStatus fault_tolerance;
-  std::vector<PlanStep> plan;  // at most kMaxPlanSteps, in order
+  std::vector<PlanStep> plan;  // The next steps in order. EncodeStatus() writes at most kMaxPlanSteps.
   BalanceStatus balance;
   UpgradeStatus upgrade;
   std::optional<AutoscalingStatus> autoscaling;

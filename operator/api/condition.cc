@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::string_view kCut = "...";
 
-// Shortens to kMaxConditionMessageBytes without leaving half a character of UTF-8.
+// Truncates `message` to kMaxConditionMessageBytes without splitting a UTF-8 character.
 void Cut(std::string& message) {
   if (message.size() <= kMaxConditionMessageBytes) return;
   size_t end = kMaxConditionMessageBytes - kCut.size();

@@ -1,5 +1,6 @@
-// Conditions as kstatus and `kubectl wait` understand them: Ready is what people wait for, Progressing says
-// that something is under way, Degraded that something is worse than asked. Pure.
+// Status conditions in the form that kstatus and `kubectl wait` understand. Users wait for Ready. Progressing
+// reports a change in progress, and Degraded reports that the resource falls short of its spec. The functions
+// are pure and may be called on any thread.
 #pragma once
 
 #include <cstdint>
@@ -10,18 +11,21 @@
 namespace dohle::api {
 
 struct Condition {
-  std::string type;     // "Ready"
-  std::string status;   // "True", "False", "Unknown"
-  std::string reason;   // CamelCase, one of the constants of reasons.h
-  std::string message;  // a sentence; what to do if something is to be done
+  std::string type;     // For example "Ready".
+  std::string status;   // One of "True", "False" and "Unknown".
+  std::string reason;   // One CamelCase word, for use by programs.
+  std::string message;  // An explanation for people, with the remedy if there is one.
   int64_t observed_generation = 0;
-  int64_t last_transition_time_ms = 0;  // when `status` last changed
+  int64_t last_transition_time_ms = 0;  // The Unix time at which `status` last changed.
 };
 
-inline constexpr size_t kMaxConditionMessageBytes = 1024;  // longer ones are cut
+// SetCondition() truncates longer messages.
+inline constexpr size_t kMaxConditionMessageBytes = 1024;
 
-// Sets the condition of that type; its transition time changes only if its status does.
+// Adds `condition`, or replaces the condition of the same type. The transition time becomes `now_ms` if the
+// condition is new or its status has changed. Otherwise it keeps its previous value.
 void SetCondition(std::vector<Condition>& conditions, Condition condition, int64_t now_ms);
+// Returns the condition of the given type, or null if there is none.
 const Condition* FindCondition(const std::vector<Condition>& conditions, std::string_view type);
 
 }  // namespace dohle::api

@@ -5,7 +5,7 @@
 namespace dohle::api {
 namespace {
 
-TEST(ConditionTest, TheTransitionTimeChangesWithTheStatusOnly) {
+TEST(ConditionTest, TransitionTimeChangesOnlyWithStatus) {
   std::vector<Condition> conditions;
   SetCondition(conditions, {"Ready", "False", "Starting", "a", 1}, 1000);
   SetCondition(conditions, {"Progressing", "True", "Starting", "b", 1}, 1000);
@@ -20,7 +20,7 @@ TEST(ConditionTest, TheTransitionTimeChangesWithTheStatusOnly) {
   EXPECT_EQ(FindCondition(conditions, "Degraded"), nullptr);
 }
 
-TEST(ConditionTest, LongMessagesAreCutBetweenCharacters) {
+TEST(ConditionTest, TruncatesLongMessagesAtCharacterBoundary) {
   std::vector<Condition> conditions;
   std::string message = "x";
   while (message.size() < 2000) message += "ä";

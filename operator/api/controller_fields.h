@@ -1,4 +1,4 @@
-// The fields of a Cluster's controllers; part of cluster_fields.cc's description.
+// Describes the fields of a Cluster that concern its controllers. See fields.h for how descriptions work.
 #pragma once
 
 #include <span>
@@ -9,11 +9,11 @@
 
 namespace dohle::api {
 
-// spec.controllers and spec.dedicatedControllers: who votes.
+// Describes spec.controllers and spec.dedicatedControllers, which determine the voters of the quorum.
 void DescribeControllers(FieldVisitor& v, ClusterSpec& spec);
-// Of `spec`.
+// Returns the rules for `spec` that forbid setting both of these fields.
 std::span<const CelRule> VotersRules();
-// status.controllers.
+// Describes status.controllers.
 void DescribeControllerStatuses(FieldVisitor& v, std::vector<ControllerStatus>& controllers);
 
 }  // namespace dohle::api

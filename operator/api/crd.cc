@@ -16,7 +16,7 @@ struct Column {
   std::string_view name;
   std::string_view type;
   std::string_view json_path;
-  bool wide = false;  // with -o wide only
+  bool wide = false;  // If true, kubectl shows the column only with -o wide.
 };
 
 struct Kind {
@@ -86,7 +86,7 @@ Json Definition(const Kind& kind, Json schema, Json subresources) {
           {"metadata",
            {{"name", fmt::format("{}.{}", kind.plural, kGroup)},
             {"labels", {{"app.kubernetes.io/name", "dohle"}, {"app.kubernetes.io/part-of", "dohle"}}},
-            // With it would go every object of its kind.
+            // Helm must not delete the CRD, because that would delete every object of this kind.
             {"annotations", {{"helm.sh/resource-policy", "keep"}}}}},
           {"spec",
            {{"group", kGroup},

@@ -1,4 +1,5 @@
-// The CustomResourceDefinitions of Cluster and Topic (apiextensions.k8s.io/v1). Pure; any thread.
+// Builds the CustomResourceDefinitions (apiextensions.k8s.io/v1) of Cluster and Topic. The functions are pure
+// and may be called on any thread.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -9,7 +10,8 @@ namespace dohle::api {
 inline constexpr std::string_view kGroup = "dohle.dev";
 inline constexpr std::string_view kVersion = "v1alpha1";
 
-// Both together, as YAML: what a client-side `kubectl apply` and a Helm release have room for.
+// The limit for the combined size of both CRDs as YAML. It ensures that they fit into a client-side `kubectl
+// apply` and into a Helm release.
 inline constexpr size_t kMaxCrdBytes = 100'000;
 
 nlohmann::json ClusterCrd();

@@ -18,7 +18,8 @@ using testing::HasSubstr;
 
 const Json& Schema(const Json& crd) { return crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]; }
 
-// As the API server does: from the top down, into objects and items that are there.
+// Applies the schema's defaults as the API server does: from the top down, and only within objects and list
+// items that exist.
 void FillDefaults(const Json& schema, Json& value) {
   if (value.is_object() && schema.contains("properties")) {
     for (const auto& [name, property] : schema["properties"].items()) {
@@ -30,7 +31,7 @@ void FillDefaults(const Json& schema, Json& value) {
   }
 }
 
-TEST(CrdTest, TheDefaultsAreThoseOfDecoding) {
+TEST(CrdTest, SchemaDefaultsMatchDecodingDefaults) {
   const Json cluster_crd = ClusterCrd();
   for (const char* text :
        {"{}", R"({"spec":{"storage":{"volumes":[{"name":"a"}]},"listeners":[{"name":"x"}]}})",
@@ -52,7 +53,7 @@ TEST(CrdTest, TheDefaultsAreThoseOfDecoding) {
   EXPECT_EQ(topic["spec"], decoded);
 }
 
-// What the API server asks of structural schemas, as far as these could break it.
+// Checks the API server's requirements for structural schemas that our generator could violate.
 void CheckStructural(const Json& schema, const std::string& path) {
   const bool int_or_string = schema.contains("x-kubernetes-int-or-string");
   if (!schema.contains("x-kubernetes-preserve-unknown-fields")) {
@@ -92,7 +93,7 @@ TEST(CrdTest, TheSchemasAreStructural) {
   CheckStructural(Schema(TopicCrd()), "");
 }
 
-TEST(CrdTest, BothAreSmall) {
+TEST(CrdTest, CrdsStayWithinSizeLimit) {
   const size_t bytes = ToYaml(ClusterCrd()).size() + ToYaml(TopicCrd()).size();
   RecordProperty("bytes", static_cast<int>(bytes));
   EXPECT_LE(bytes, kMaxCrdBytes);

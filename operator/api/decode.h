@@ -1,8 +1,8 @@
-// Objects from outside to typed structs: defaults filled in, every fault told with its path. Pure; any
-// thread.
+// Decodes Cluster and Topic objects from untrusted JSON. Decoding fills in defaults and reports each invalid
+// field with its path. The functions are pure and may be called on any thread.
 //
-// Nothing here throws or recurses without bound, whatever the JSON is. Lists and maps are read up to the
-// maximum that their field has, and at most kMaxFaults faults are told.
+// No input makes these functions throw or recurse without bound. Lists and maps that exceed the maximum size
+// of their field are rejected, and at most kMaxFaults errors are reported.
 #pragma once
 
 #include <string>
@@ -17,25 +17,29 @@ namespace dohle::api {
 
 template <typename T>
 struct Decoded {
-  T value;  // what is at fault has its default
+  // A field that could not be read has its default. A field that only fails validate.h keeps its value.
+  T value;
   std::vector<Fault> faults;
 
   bool ok() const { return faults.empty(); }
 };
 
 enum class UnknownFields {
-  kIgnored,  // as they may come from a newer CRD
-  kFaults,   // with the name that was probably meant; metadata and status aren't looked at
+  kIgnored,  // Unknown fields are ignored, because they may come from a newer CRD.
+  // Unknown fields within `spec` are reported, with the name that was probably meant.
+  kFaults,
 };
 
-// Of a whole object. Besides its form this holds what the CRD's rules hold, as far as they need no old
-// object, and what they can't see (validate.h).
+// Decode and validate the spec of `object`, which is the whole resource. Besides the type and format of each
+// field, they check the CRD's rules that do not use oldSelf, and some conditions that the CRD cannot express
+// (see validate.h).
 Decoded<ClusterSpec> DecodeClusterSpec(const nlohmann::json& object,
                                        UnknownFields unknown = UnknownFields::kIgnored);
 Decoded<TopicSpec> DecodeTopicSpec(const nlohmann::json& object,
                                    UnknownFields unknown = UnknownFields::kIgnored);
 
-// What the operator wrote itself: what can't be read is as if it weren't there.
+// Decode the status of `object`. The operator wrote the status itself, so invalid fields are treated as
+// absent and are not reported.
 ClusterStatus DecodeClusterStatus(const nlohmann::json& object);
 TopicStatus DecodeTopicStatus(const nlohmann::json& object);
 

@@ -1,5 +1,5 @@
-// Any JSON as a Cluster and as a Topic: no crash, faults are bounded, and what was read without fault is read
-// again as the same from what is written.
+// Decodes arbitrary JSON as a Cluster and as a Topic. Checks that nothing crashes, that the number of errors
+// is bounded, and that a valid spec is unchanged after it is encoded and decoded again.
 #include <nlohmann/json.hpp>
 #include <string_view>
 
@@ -12,7 +12,7 @@ namespace {
 
 using nlohmann::json;
 
-constexpr int kMaxNesting = 64;  // as k8s::ParseJson holds
+constexpr int kMaxNesting = 64;  // The same limit as in k8s::ParseJson().
 
 template <typename Decode>
 void ThereAndBack(const json& object, Decode decode) {

@@ -92,12 +92,12 @@ TEST(DecodeTest, ReadsEveryFieldOfACluster) {
   EXPECT_EQ(spec.termination_grace_period_seconds, 30);
   EXPECT_TRUE(spec.paused);
 
-  // What is written out reads back as the same.
+  // The spec survives a round trip through encoding and decoding.
   const Json again = {{"spec", EncodeSpec(spec)}};
   EXPECT_EQ(EncodeSpec(DecodeClusterSpec(again, UnknownFields::kFaults).value), again["spec"]);
 }
 
-TEST(DecodeTest, TellsOfFormsWithTheirPaths) {
+TEST(DecodeTest, ReportsTypeAndFormatErrorsWithPaths) {
   EXPECT_THAT(
       ClusterFaults(R"({"brokers":"three","image":7,"paused":"yes","storage":[],
                                 "imagePullPolicy":"Sometimes","terminationGracePeriodSeconds":0})"),
@@ -126,7 +126,7 @@ TEST(DecodeTest, TellsOfFormsWithTheirPaths) {
               ElementsAre(HasSubstr("must be an integer")));
 }
 
-TEST(DecodeTest, TellsWhatMakesNoSense) {
+TEST(DecodeTest, ReportsValidationErrors) {
   EXPECT_THAT(ClusterFaults(R"({"brokers":101})"),
               ElementsAre(HasSubstr("spec.brokers: must be at most 100")));
   EXPECT_THAT(
@@ -170,7 +170,7 @@ TEST(DecodeTest, TellsWhatMakesNoSense) {
               ElementsAre(HasSubstr("metadata.name: must be at most 40")));
 }
 
-TEST(DecodeTest, TellsUnknownFieldsIfAsked) {
+TEST(DecodeTest, ReportsUnknownFieldsOnRequest) {
   const char* spec = R"({"brokerz":1,"storage":{"volumes":[{"name":"a","Size":"1Gi"}]},"zzz":1})";
   EXPECT_THAT(ClusterFaults(spec), IsEmpty());
   EXPECT_THAT(ClusterFaults(spec, UnknownFields::kFaults),
@@ -209,7 +209,7 @@ TEST(DecodeTest, OffMeansDisabled) {
       ClusterFaults(R"({"balance":{"mode":true,"throttle":true},"roll":{"maxUnavailable":0.5}})").size(), 3u);
 }
 
-TEST(DecodeTest, TellsOfTopics) {
+TEST(DecodeTest, ValidatesTopics) {
   EXPECT_THAT(TopicFaults(R"({"cluster":"c"})"), IsEmpty());
   EXPECT_THAT(TopicFaults(R"({"bootstrapServers":"a:9092,[::1]:1"})"), IsEmpty());
   EXPECT_THAT(TopicFaults(R"({})"), ElementsAre(HasSubstr("spec: must have either cluster")));
@@ -230,7 +230,7 @@ TEST(DecodeTest, TellsOfTopics) {
   EXPECT_THAT(Told(DecodeTopicSpec(Json::object()).faults), ElementsAre("spec: is required"));
 }
 
-TEST(DecodeTest, TakesAnyJson) {
+TEST(DecodeTest, HandlesArbitraryJson) {
   for (const char* text : {"null", "1", "[]", "\"x\"", R"({"spec":7})", R"({"spec":[],"metadata":3})",
                            R"({"status":{"conditions":[7,{"type":1}]},"metadata":{"name":[]}})"}) {
     const Json object = Json::parse(text);
@@ -248,7 +248,7 @@ TEST(DecodeTest, TheNumberOfFaultsIsBounded) {
   EXPECT_EQ(DecodeClusterSpec(object).faults.size(), kMaxFaults);
 }
 
-TEST(DecodeTest, AClusterStatusIsReadAsWritten) {
+TEST(DecodeTest, ClusterStatusRoundTrips) {
   ClusterStatus status;
   status.observed_generation = 7;
   status.phase = "Updating";
@@ -273,7 +273,7 @@ TEST(DecodeTest, AClusterStatusIsReadAsWritten) {
   EXPECT_TRUE(EncodeStatus(ClusterStatus{}).contains("replicas"));
 }
 
-TEST(DecodeTest, ATopicStatusIsReadAsWritten) {
+TEST(DecodeTest, TopicStatusRoundTrips) {
   TopicStatus status;
   status.topic_id = "abc";
   status.bytes_in_per_second = 1.5;
@@ -284,7 +284,7 @@ TEST(DecodeTest, ATopicStatusIsReadAsWritten) {
   EXPECT_EQ(EncodeStatus(DecodeTopicStatus({{"status", json}})), json);
 }
 
-TEST(DecodeTest, DedicatedControllersAreOddAndVoteAlone) {
+TEST(DecodeTest, DedicatedControllersMustBeOddAndExcludeVotingBrokers) {
   const Json object = Json::parse(R"({"spec":{"dedicatedControllers":{
     "replicas":5,"storage":{"size":"2Gi","storageClassName":"fast"},"resources":{"limits":{"cpu":"1"}}}}})");
   const auto decoded = DecodeClusterSpec(object, UnknownFields::kFaults);
@@ -308,7 +308,7 @@ TEST(DecodeTest, DedicatedControllersAreOddAndVoteAlone) {
               ElementsAre(HasSubstr("spec.controllers: must not be set together with")));
 }
 
-TEST(DecodeTest, AutoscalingIsHeldToItsRulesAsInTheCrd) {
+TEST(DecodeTest, ValidatesAutoscalingLikeTheCrd) {
   EXPECT_THAT(ClusterFaults(R"({"autoscaling":{"maxBrokers":6,"targetCpuPercent":50}})"), IsEmpty());
   EXPECT_THAT(ClusterFaults(R"({"autoscaling":{"maxBrokers":6,"minBrokers":7,"targetDiskPercent":50}})"),
               ElementsAre("spec.autoscaling.minBrokers: must be at most maxBrokers, 6"));

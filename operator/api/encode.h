@@ -1,5 +1,5 @@
-// Status of Clusters and Topics to JSON, as server-side apply of the status subresource takes it. Pure; any
-// thread.
+// Encodes the spec and the status of Clusters and Topics as JSON. The functions are pure and may be called on
+// any thread.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -8,12 +8,13 @@
 
 namespace dohle::api {
 
-// The value of the object's `status`. Empty texts and lists are left out, so that applying it removes them;
-// the plan is cut to kMaxPlanSteps.
+// Return the value of the object's `status` field, for server-side apply to the status subresource. Empty
+// strings and lists are omitted, so that applying the result removes them. A Cluster's plan is truncated to
+// kMaxPlanSteps.
 nlohmann::json EncodeStatus(ClusterStatus status);
 nlohmann::json EncodeStatus(TopicStatus status);
 
-// The value of the object's `spec`, with all defaults written out.
+// Return the value of the object's `spec` field, including all defaults.
 nlohmann::json EncodeSpec(ClusterSpec spec);
 nlohmann::json EncodeSpec(TopicSpec spec);
 

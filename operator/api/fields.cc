@@ -65,7 +65,8 @@ void FieldVisitor::OptionalText(const Field& field, std::optional<std::string>& 
 void FieldVisitor::TextChoice(const Field& field, std::span<const std::string_view> names,
                               std::string& value) {
   const auto found = std::find(names.begin(), names.end(), value);
-  auto index = static_cast<size_t>(found - names.begin());  // names.size(): none of them
+  // The index is names.size() if `value` is not one of the names.
+  auto index = static_cast<size_t>(found - names.begin());
   Choice(field, names, index);
   if (index < names.size()) value = names[index];
 }

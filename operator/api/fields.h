@@ -78,7 +78,8 @@ class FieldVisitor;
 
 struct ListAccess;
 
-// `present` says whether an optional value is there; a visitor that sets the value sets it too.
+// Visits the fields of a description. The parameter `present` indicates whether an optional value is set. A
+// visitor that sets the value also sets `present` to true.
 class FieldVisitor {
  public:
   virtual ~FieldVisitor() = default;
@@ -87,7 +88,7 @@ class FieldVisitor {
   virtual void Integer(const Field& field, int64_t& value, bool& present) = 0;
   virtual void Number(const Field& field, double& value) = 0;
   virtual void Text(const Field& field, std::string& value, bool& present) = 0;
-  // Milliseconds since 1970, written as RFC 3339; 0: unknown.
+  // Visits a time in milliseconds since the Unix epoch, whose JSON form is RFC 3339. 0 means unknown.
   virtual void Time(const Field& field, int64_t& ms) = 0;
   virtual void Choice(const Field& field, std::span<const std::string_view> names, size_t& index) = 0;
   virtual void Pairs(const Field& field, StringPairs& value) = 0;
@@ -95,11 +96,11 @@ class FieldVisitor {
   virtual void Object(const Field& field, bool& present, absl::FunctionRef<void(FieldVisitor&)> describe) = 0;
   virtual void List(const Field& field, const ListAccess& list) = 0;
 
-  // The C++ types in terms of the above.
+  // The following methods adapt common C++ types to the virtual methods above.
   void Integer32(const Field& field, int32_t& value);
   void OptionalInteger32(const Field& field, std::optional<int32_t>& value);
   void Integer64(const Field& field, int64_t& value);
-  void PlainText(const Field& field, std::string& value);  // "": not set
+  void PlainText(const Field& field, std::string& value);  // An empty string means unset.
   void OptionalText(const Field& field, std::optional<std::string>& value);
   void TextChoice(const Field& field, std::span<const std::string_view> names, std::string& value);
   template <typename E>
@@ -116,10 +117,11 @@ class FieldVisitor {
     Choice(field, names, index);
     if (index < names.size()) value = static_cast<E>(index);
   }
+  // Visits a nested object that is always present.
   void Group(const Field& field, absl::FunctionRef<void(FieldVisitor&)> describe);
   template <typename T>
   void ListOf(const Field& field, std::vector<T>& items, void (*describe)(FieldVisitor&, T&));
-  // An object that may not be there; the defaults of its fields hold once it is.
+  // Visits a nested object that may be absent. The defaults of its fields apply only if it is present.
   template <typename T>
   void OptionalObject(const Field& field, std::optional<T>& value, void (*describe)(FieldVisitor&, T&)) {
     T object = value.value_or(T{});
@@ -129,12 +131,15 @@ class FieldVisitor {
   }
 };
 
-// A std::vector of something described, for a visitor that doesn't know of what.
+// Gives a visitor access to a std::vector without revealing the type of its items.
 struct ListAccess {
   absl::FunctionRef<size_t()> size;
-  absl::FunctionRef<void(size_t)> resize;  // the items are as made
+  // Replaces all items with the given number of default-constructed items.
+  absl::FunctionRef<void(size_t)> resize;
+  // Visits the item with the given index.
   absl::FunctionRef<void(size_t, FieldVisitor&)> describe;
-  absl::FunctionRef<void(FieldVisitor&)> describe_new;  // an item as made, which is thrown away
+  // Visits a temporary, default-constructed item.
+  absl::FunctionRef<void(FieldVisitor&)> describe_new;
 };
 
 template <typename T>
@@ -149,21 +154,21 @@ void FieldVisitor::ListOf(const Field& field, std::vector<T>& items, void (*desc
                .describe_new = describe_new});
 }
 
-// Each describes one field of the object's root: `spec` or `status`.
+// Each overload describes one top-level field of the object, either `spec` or `status`.
 void Describe(FieldVisitor& visitor, ClusterSpec& spec);
 void Describe(FieldVisitor& visitor, ClusterStatus& status);
 void Describe(FieldVisitor& visitor, TopicSpec& spec);
 void Describe(FieldVisitor& visitor, TopicStatus& status);
-// The list `conditions`, as both kinds have it.
+// Describes status.conditions, which is the same for Cluster and Topic.
 void DescribeConditions(FieldVisitor& visitor, std::vector<Condition>& conditions);
-// `autoscaling` of a status; likewise.
+// Describes status.autoscaling, which is the same for Cluster and Topic.
 void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>& status);
 
-// Rules over a whole object, with its metadata.name.
+// Return the rules that apply to the whole object. Only these rules can refer to metadata.name.
 std::span<const CelRule> ClusterRules();
 std::span<const CelRule> TopicRules();
 
-// Names of the enumerations, in their order.
+// Return the names that the enumerators have in a manifest, in the order of their declaration.
 std::span<const std::string_view> DeletionPolicyNames();
 std::span<const std::string_view> AdoptionPolicyNames();
 std::span<const std::string_view> ListenerTypeNames();

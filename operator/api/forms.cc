@@ -13,7 +13,7 @@ bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 bool IsAlphanumeric(char c) { return IsLower(c) || IsDigit(c) || (c >= 'A' && c <= 'Z'); }
 bool IsHexDigit(char c) { return IsDigit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F'); }
 
-// Takes what `accepts` off the front; how many characters that were.
+// Removes the leading characters that satisfy `accepts` from `text`, and returns their number.
 template <typename Accepts>
 size_t TakeWhile(std::string_view& text, Accepts accepts) {
   const auto end = std::find_if_not(text.begin(), text.end(), accepts);

@@ -10,8 +10,11 @@ extern const TextForm kListenerNameForm;  // A DNS label without dashes.
 extern const TextForm kSizeForm;          // A positive Kubernetes quantity of bytes.
 extern const TextForm kThrottleForm;      // A size, "Auto" or "Disabled".
 extern const TextForm kShareForm;         // A number such as "3", or a percentage such as "33%".
+// Digits and the placeholders {id} and {nodePort}.
 extern const TextForm kAdvertisedPortForm;
+// A comma-separated list of host:port.
 extern const TextForm kBootstrapServersForm;
-extern const TextForm kTopicNameForm;  // Kafka's Topic.validate; its length is a matter of its own
+// The characters that Kafka's Topic.validate() allows. The length is checked separately.
+extern const TextForm kTopicNameForm;
 
 }  // namespace dohle::api

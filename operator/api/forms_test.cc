@@ -53,7 +53,7 @@ TEST(FormsTest, PatternAndMatcherAgree) {
   constexpr uint64_t kSeed = 20261121;
   SCOPED_TRACE(kSeed);
   env::Xoshiro random(kSeed);
-  // Pieces that make both accepted and refused texts likely.
+  // These pieces make both valid and invalid strings likely.
   const std::vector<std::string> pieces = {"a", "Z",         "0",     "7",    "-",          ".",  ":",
                                            ",", "[",         "]",     "{id}", "{nodePort}", "Gi", "M",
                                            "_", "localhost", ":9092", "é",    "{"};
@@ -115,7 +115,7 @@ TEST(TimeTextTest, ThereAndBack) {
   }
 }
 
-TEST(NearestNameTest, FindsWhatWasMeant) {
+TEST(NearestNameTest, SuggestsSimilarName) {
   constexpr std::string_view kNames[] = {"brokers", "listeners", "storageClassName"};
   EXPECT_EQ(NearestName("broker", kNames), "brokers");
   EXPECT_EQ(NearestName("storageclassname", kNames), "storageClassName");

@@ -1,4 +1,4 @@
-// What somebody who misspelt a name probably meant. Pure; any thread.
+// Suggests a correction for a misspelt name. The function is pure and may be called on any thread.
 #pragma once
 
 #include <span>
@@ -6,7 +6,8 @@
 
 namespace dohle::api {
 
-// By edit distance, capitals aside; "" if nothing is near.
+// Returns the element of `names` with the smallest edit distance to `name`, ignoring case. Returns an empty
+// string if no element is similar enough.
 std::string_view NearestName(std::string_view name, std::span<const std::string_view> names);
 
 }  // namespace dohle::api

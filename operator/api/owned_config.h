@@ -1,5 +1,5 @@
-// Broker properties that the operator sets itself and that spec.config therefore may not hold. Pure; any
-// thread.
+// The broker properties that the operator sets itself, and that spec.config therefore must not contain. The
+// functions are pure and may be called on any thread.
 #pragma once
 
 #include <span>
@@ -7,13 +7,14 @@
 
 namespace dohle::api {
 
+// A group of related properties.
 struct OwnedConfig {
   std::span<const std::string_view> keys;
   std::string_view instead;  // A sentence that tells the user what to use instead of these keys.
 };
 
 std::span<const OwnedConfig> OwnedBrokerConfig();
-// Null if `key` is the user's to set.
+// Returns the group that contains `key`, or null if the user may set `key`.
 const OwnedConfig* FindOwnedBrokerConfig(std::string_view key);
 
 }  // namespace dohle::api

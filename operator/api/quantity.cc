@@ -11,12 +11,13 @@
 namespace dohle::api {
 namespace {
 
-constexpr size_t kMaxDigits = 18;  // whole and decimals each: with these nothing below overflows 128 bits
+// The limit for the digits on each side of the decimal point. It keeps the arithmetic within 128 bits.
+constexpr size_t kMaxDigits = 18;
 
 struct Suffix {
   std::string_view text;
-  int binary = 0;   // times 2^binary
-  int decimal = 0;  // times 10^decimal
+  int binary = 0;   // The suffix multiplies by 2^binary.
+  int decimal = 0;  // The suffix multiplies by 10^decimal.
 };
 constexpr std::array<Suffix, 16> kSuffixes = {{{"", 0, 0},
                                                {"n", 0, -9},
@@ -87,7 +88,8 @@ std::optional<int64_t> ParseScaledQuantity(std::string_view text, int exponent) 
     return Digits(digits) * PowerOfTen(up) * (absl::uint128(1) << suffix->binary);
   };
   const int down = std::max(-suffix->decimal, 0);
-  // whole / 10^down + decimals / 10^(down + decimals.size()), each rounded where nothing is lost by it.
+  // Computes whole / 10^down + decimals / 10^(down + decimals.size()), and rounds up if either division
+  // leaves a remainder.
   const absl::uint128 fraction_unit = PowerOfTen(static_cast<int>(decimals.size()));
   const absl::uint128 fraction = scaled(decimals);
   const absl::uint128 units = scaled(whole) + fraction / fraction_unit;

@@ -15,10 +15,11 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr size_t kMaxPairBytes = size_t{64} << 10;  // a value of a map; annotations may be long
+// The limit for one value of a map. It is generous, because annotations can be long.
+constexpr size_t kMaxPairBytes = size_t{64} << 10;
 constexpr size_t kMaxRawBytes = size_t{64} << 10;
 constexpr int kMaxRawDepth = 32;
-constexpr size_t kMaxListItems = 10'000;  // where the field has no maximum
+constexpr size_t kMaxListItems = 10'000;  // Applies to fields that declare no maximum.
 constexpr size_t kMaxShownBytes = 60;
 
 std::string_view KindOf(const Json& value) {
@@ -220,7 +221,8 @@ void Reader::Pairs(const Field& field, StringPairs& value) {
     }
     pairs.emplace_back(key, std::move(text));
   }
-  value = std::move(pairs);  // sorted, as the keys of a JSON object are
+  // The pairs are already sorted, because nlohmann::json iterates over an object in key order.
+  value = std::move(pairs);
 }
 
 void Reader::Raw(const Field& field, RawJson& value) {

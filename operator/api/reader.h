@@ -1,4 +1,5 @@
-// The visitor that reads JSON into what it visits. Pure; one thread. Used by decode.cc only.
+// A FieldVisitor that reads JSON into the values that it visits. It is not thread-safe. Only decode.cc uses
+// it.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -14,7 +15,8 @@ namespace dohle::api {
 
 class Reader : public FieldVisitor {
  public:
-  // Of `object`, which stands at `path` ("" for the root). What must stay: object, faults.
+  // Reads the fields of `object`, which is located at `path` ("" for the root), and appends errors to
+  // `faults`. `object` and `faults` must outlive the reader.
   Reader(const nlohmann::json& object, std::string path, UnknownFields unknown, std::vector<Fault>& faults);
 
   void Boolean(const Field& field, bool& value) override;
@@ -28,11 +30,13 @@ class Reader : public FieldVisitor {
   void Object(const Field& field, bool& present, absl::FunctionRef<void(FieldVisitor&)> describe) override;
   void List(const Field& field, const ListAccess& list) override;
 
-  // After all fields were visited: tells of those that none of them was.
+  // Reports the keys of the object that matched no visited field, unless unknown fields are ignored. Call it
+  // after all fields have been visited.
   void TellUnknownFields();
 
  private:
-  // The field's value; null if it isn't there (or is null), which is a fault if it is required.
+  // Returns the field's value, or null if the field is missing or is JSON null. Reports an error if such a
+  // field is required.
   const nlohmann::json* Take(const Field& field);
   std::string PathOf(std::string_view field) const;
   void Tell(const Field& field, std::string sentence);

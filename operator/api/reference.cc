@@ -14,11 +14,12 @@ namespace dohle::api {
 namespace {
 
 struct Reference {
-  std::string rows;                   // of a table
-  std::vector<std::string> refusals;  // messages of rules, in order
+  std::string rows;                   // The rows of a Markdown table.
+  std::vector<std::string> refusals;  // The messages of the validation rules, in order.
 };
 
-// Fields in order, one row each; those of objects within follow it with their path.
+// Writes one row for each field. The fields of a nested object follow that object and have its path as a
+// prefix.
 class ReferenceWriter : public FieldVisitor {
  public:
   ReferenceWriter(std::string prefix, bool with_defaults, Reference& out)

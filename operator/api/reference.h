@@ -1,10 +1,11 @@
-// docs/crd-reference.md: every field of Cluster and Topic, as people read it. Pure; any thread.
+// Generates docs/crd-reference.md, which documents every field of Cluster and Topic.
 #pragma once
 
 #include <string>
 
 namespace dohle::api {
 
+// Returns the reference as Markdown. The function is pure and may be called on any thread.
 std::string CrdReference();
 
 }  // namespace dohle::api

@@ -16,7 +16,7 @@ using Json = nlohmann::json;
 constexpr char kPreserve[] = "x-kubernetes-preserve-unknown-fields";
 constexpr char kIntOrString[] = "x-kubernetes-int-or-string";
 
-// As a literal of CEL in single quotes; patterns hold no quotes.
+// Returns `text` as a single-quoted CEL string. Quotes are not escaped, because patterns contain none.
 std::string Literal(std::string_view text) {
   std::string literal = "'";
   for (const char c : text) {
@@ -161,7 +161,8 @@ void SchemaWriter::Object(const Field& field, bool& present,
   Json property = {{"type", "object"}};
   SchemaWriter writer(property, of_);
   describe(writer);
-  // Without it the defaults of its fields would have no object to stand in; one that may be missing stays so.
+  // The API server applies the defaults of nested fields only if their parent exists, so the parent defaults
+  // to an empty object. An optional object has no default and stays absent.
   const Json empty = Json::object();
   const bool defaulted = present && HasDefault(property);
   Add(field, std::move(property), defaulted ? &empty : nullptr);

@@ -1,4 +1,5 @@
-// The visitor that writes structural schemas (apiextensions.k8s.io/v1 JSONSchemaProps). Pure; one thread.
+// A FieldVisitor that writes a structural schema (JSONSchemaProps of apiextensions.k8s.io/v1). It is not
+// thread-safe.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -8,13 +9,14 @@
 namespace dohle::api {
 
 enum class SchemaOf {
-  kSpec,    // with defaults, bounds and rules
-  kStatus,  // forms only, so that an operator newer than the CRD can write it
+  kSpec,  // The schema includes defaults, bounds and validation rules.
+  // The schema omits them, so that an operator that is newer than the CRD can still write the status.
+  kStatus,
 };
 
 class SchemaWriter : public FieldVisitor {
  public:
-  // Into `schema`, an object's schema, which must stay.
+  // Adds the visited fields to `schema`, which is the schema of an object and must outlive the writer.
   SchemaWriter(nlohmann::json& schema, SchemaOf of) : schema_(schema), of_(of) {}
 
   void Boolean(const Field& field, bool& value) override;
@@ -35,7 +37,7 @@ class SchemaWriter : public FieldVisitor {
   const SchemaOf of_;
 };
 
-// Adds x-kubernetes-validations.
+// Appends `rules` to x-kubernetes-validations of `schema`.
 void AddRules(std::span<const CelRule> rules, nlohmann::json& schema);
 
 }  // namespace dohle::api

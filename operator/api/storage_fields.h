@@ -1,4 +1,4 @@
-// The fields of spec.storage of a Cluster; part of cluster_fields.cc's description.
+// Describes spec.storage of a Cluster. See fields.h for how descriptions work.
 #pragma once
 
 #include "operator/api/cluster.h"

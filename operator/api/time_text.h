@@ -1,4 +1,5 @@
-// Times in the status of objects: RFC 3339 in UTC with seconds, as metav1.Time. Pure; any thread.
+// Formats and parses the times in a status. Like metav1.Time, they use RFC 3339 in UTC with whole seconds.
+// The functions are pure and may be called on any thread.
 #pragma once
 
 #include <cstdint>
@@ -8,8 +9,9 @@
 
 namespace dohle::api {
 
-std::string TimeText(int64_t ms);  // "2026-11-21T12:00:00Z"
-// Milliseconds since 1970; nothing if `text` is no such time.
+// Formats milliseconds since the Unix epoch, for example as "2026-11-21T12:00:00Z".
+std::string TimeText(int64_t ms);
+// Returns the milliseconds since the Unix epoch, or nothing if `text` is not an RFC 3339 time.
 std::optional<int64_t> ParseTimeText(std::string_view text);
 
 }  // namespace dohle::api

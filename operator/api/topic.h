@@ -52,6 +52,7 @@ struct TopicSpec {
   int32_t MinPartitions() const { return partitions.value_or(1); }
 };
 
+// The lag of one consumer group: its number of unread records, and the age of the oldest one.
 struct TopicLag {
   std::string group;
   int64_t records = 0;

@@ -31,7 +31,7 @@ class Faults {
   std::vector<Fault>& faults_;
 };
 
-// The first {...} in `text` that isn't a placeholder, or a brace alone; "" if there is none.
+// Returns the first unknown placeholder or unmatched brace in `text`, or an empty string if there is none.
 std::string_view UnknownPlaceholder(std::string_view text) {
   while (true) {
     const size_t open = text.find_first_of("{}");

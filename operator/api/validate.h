@@ -1,5 +1,6 @@
-// What makes no sense though its form is right: the rules of the CRD in C++ (as far as they need no old
-// object), and what rules can't see. Pure; any thread.
+// Validates specs whose fields already have the right types and formats. The checks repeat the CRD's rules
+// that do not use oldSelf, and add conditions that the CRD cannot express. The functions are pure and may be
+// called on any thread.
 #pragma once
 
 #include <array>
@@ -12,12 +13,12 @@
 
 namespace dohle::api {
 
-// What may stand in a listener's advertisedHost; in advertisedPort: {id} and {nodePort}.
+// The placeholders that a listener's advertisedHost may contain. advertisedPort accepts {id} and {nodePort}.
 inline constexpr std::array<std::string_view, 6> kAdvertisedPlaceholders = {
     "{id}", "{pod}", "{podIP}", "{nodeIP}", "{cluster}", "{namespace}"};
 
-// Appends to `faults`, which end at kMaxFaults. `name` is the object's; "" isn't looked at. A fault that
-// stands at a path already isn't told there a second time.
+// Append the errors in `spec` to `faults`, up to a total of kMaxFaults. `name` is the object's metadata.name,
+// and it is not checked if it is empty. No error is added for a path that already has one.
 void Validate(std::string_view name, const ClusterSpec& spec, std::vector<Fault>& faults);
 void Validate(std::string_view name, const TopicSpec& spec, std::vector<Fault>& faults);
 

@@ -1,4 +1,4 @@
-// The visitor that writes what it visits as JSON. Pure; one thread.
+// A FieldVisitor that writes the values that it visits as JSON. It is not thread-safe.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -7,7 +7,8 @@
 
 namespace dohle::api {
 
-// Into the fields of `object`, which must stay. What isn't set, empty texts and empty lists are left out.
+// Sets the fields of `object`, which must outlive the writer. Unset values, empty strings, empty maps and
+// empty lists are omitted.
 class Writer : public FieldVisitor {
  public:
   explicit Writer(nlohmann::json& object) : object_(object) {}

@@ -12,8 +12,8 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Whether a text means a text without quotes, as far as its type goes; yaml-cpp itself quotes what would
-// break the syntax.
+// Returns true if a YAML parser reads `text` as a string even without quotes. Only the type matters here,
+// because yaml-cpp itself quotes text that would break the syntax.
 bool IsPlainText(std::string_view text) {
   constexpr std::array<std::string_view, 11> kWords = {"true", "false", "yes",  "no",  "on", "off",
                                                        "y",    "n",     "null", "nan", "inf"};
@@ -25,13 +25,13 @@ bool IsPlainText(std::string_view text) {
   // yaml-cpp 0.8 quotes any text with an ampersand, and 0.7 does not. The output must be the same with both.
   if (text.find('&') != std::string_view::npos) return false;
   if (lower == ".nan" || lower == ".inf") return false;
-  // Numbers, dates and ~ begin with something else than these.
+  // Numbers, dates and the null value ~ never begin with one of the characters that are accepted below.
   const size_t dot = lower.starts_with('.') ? 1 : 0;
   const char first = dot < lower.size() ? lower[dot] : '~';
   return (first >= 'a' && first <= 'z') || first == '/' || first == '(' || first == '$' || first == '_';
 }
 
-// Several lines that a block keeps as they are.
+// Returns true if `text` ends with a newline and a literal block would preserve it exactly.
 bool IsBlock(std::string_view text) {
   if (text.size() < 2 || !text.ends_with('\n') || text[text.size() - 2] == '\n') return false;
   if (text.front() == ' ' || text.front() == '\n') return false;
@@ -40,7 +40,7 @@ bool IsBlock(std::string_view text) {
 
 void EmitText(YAML::Emitter& out, const std::string& text) {
   if (IsBlock(text)) {
-    out << YAML::Literal << text.substr(0, text.size() - 1);  // yaml-cpp ends the last line itself
+    out << YAML::Literal << text.substr(0, text.size() - 1);  // yaml-cpp adds the final newline.
   } else if (IsPlainText(text)) {
     out << text;
   } else {
@@ -70,7 +70,7 @@ void Emit(YAML::Emitter& out, const Json& value) {
   } else if (value.is_null()) {
     out << YAML::Null;
   } else {
-    out << value.dump();  // true, 3, 0.5
+    out << value.dump();  // Booleans and numbers are spelled the same in JSON and YAML.
   }
 }
 

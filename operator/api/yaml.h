@@ -1,4 +1,4 @@
-// JSON as YAML that people read. Pure; any thread.
+// Converts JSON to readable YAML. The function is pure and may be called on any thread.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -6,8 +6,8 @@
 
 namespace dohle::api {
 
-// One document in block style, ending with a line end; keys in the JSON's order. Texts that YAML 1.1 or 1.2
-// would take for something else stand in quotes.
+// Returns one YAML document in block style that ends with a newline. Keys keep their order. Strings are
+// quoted if YAML 1.1 or 1.2 would otherwise read them as another type.
 std::string ToYaml(const nlohmann::json& value);
 
 }  // namespace dohle::api

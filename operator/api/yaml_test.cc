@@ -30,7 +30,7 @@ k: "12"
 )");
 }
 
-TEST(YamlTest, TextsStayTexts) {
+TEST(YamlTest, StringsRoundTripAsStrings) {
   for (const char* text : {"",
                            "a",
                            "true",
@@ -80,7 +80,7 @@ TEST(YamlTest, TextsStayTexts) {
                            "<<"}) {
     const YAML::Node node = YAML::Load(ToYaml({{"k", text}}))["k"];
     EXPECT_EQ(node.Scalar(), text);
-    // "!": it stood in quotes or in a block; else it must be one that no resolver takes for another type.
+    // The tag "!" marks a quoted or block scalar. A plain scalar must not be readable as another type.
     if (node.Tag() != "!") {
       bool boolean = false;
       double number = 0;
