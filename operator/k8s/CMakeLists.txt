@@ -2,14 +2,14 @@ dohle_library(k8s
   SRCS event_recorder.cc json.cc lease.cc object.cc status.cc
   DEPS env nlohmann_json::nlohmann_json)
 
-# Apart, so that only what speaks to a real API server links cpprestsdk.
+# This library is separate, so that only the programs that connect to a real API server link cpprestsdk.
 dohle_library(k8s_rest
   SRCS credential_plugin.cc credentials.cc kubeconfig.cc line_buffer.cc request_path.cc rest_client.cc
        rest_watch.cc
   LARGE_SRCS rest_client_http.cc
   DEPS k8s yaml-cpp)
 target_link_libraries(k8s_rest PRIVATE cpprestsdk::cpprest OpenSSL::SSL OpenSSL::Crypto)
-# Debian's cpprestsdk hides the type information that this check compares.
+# Debian's cpprestsdk hides the type information that the vptr sanitizer compares.
 if(DOHLE_SANITIZE OR DOHLE_FUZZ)
   target_compile_options(k8s_rest PRIVATE -fno-sanitize=vptr)
 endif()

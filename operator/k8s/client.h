@@ -1,17 +1,23 @@
-// The Kubernetes API as the operator uses it. rest_client.h speaks to a real API server, local/api_store.h is
-// one in memory; tests put faults in between (testing/faulty_client.h).
+// The interface to the Kubernetes API that the operator uses. rest_client.h implements it for a real API
+// server, and local/api_store.h implements it in memory.
 //
-// All calls on the operator's one executor, and they resume there. Failures, whichever the implementation:
-//   kNotFound            404
-//   kAlreadyExists       409 AlreadyExists
-//   kAborted             409 Conflict: somebody else changed it; read again
-//   kInvalidArgument     400, 422: the object is refused; the message names the fields
-//   kFailedPrecondition  a precondition of a delete, or an eviction refused by a disruption budget (429
-//   there) kOutOfRange          410: the resource version is too old; list again kResourceExhausted   429:
-//   RetryAfter() may say when kPermissionDenied    403          kUnauthenticated  401 kUnavailable 5xx, no
-//   connection, a broken answer: whether it was done is unknown kDeadlineExceeded    no answer in time:
-//   likewise
-// Implementations don't retry: who called knows whether that still makes sense (runtime/back_off.h).
+// All methods must be called on the operator's single executor, and they resume there. Every implementation
+// reports errors with these codes:
+//
+//   kNotFound            HTTP 404.
+//   kAlreadyExists       HTTP 409 with the reason AlreadyExists.
+//   kAborted             HTTP 409 with the reason Conflict. The object has changed, so read it again.
+//   kInvalidArgument     HTTP 400 or 422. The object was rejected, and the message names the fields.
+//   kFailedPrecondition  HTTP 412, or HTTP 429 if a PodDisruptionBudget forbids an eviction.
+//   kOutOfRange          HTTP 410. The resource version is too old, so list again.
+//   kResourceExhausted   HTTP 429. RetryAfter() may return the delay that the server requested.
+//   kPermissionDenied    HTTP 403.
+//   kUnauthenticated     HTTP 401.
+//   kUnavailable         HTTP 5xx, a failed connection or a malformed response.
+//   kDeadlineExceeded    No response arrived in time.
+//
+// After the last two errors, the request may or may not have taken effect. Implementations do not retry,
+// because only the caller knows whether the request still makes sense (see runtime/back_off.h).
 #pragma once
 
 #include <cstdint>
@@ -28,47 +34,50 @@
 
 namespace dohle::k8s {
 
-// Bounds of what one answer may take.
-inline constexpr size_t kMaxObjectBytes = size_t{4} << 20;  // etcd takes 1.5 MiB
-inline constexpr size_t kMaxListBytes = size_t{64} << 20;   // one page
+// The limits for the size of one response.
+inline constexpr size_t kMaxObjectBytes = size_t{4} << 20;  // etcd itself accepts at most 1.5 MiB.
+inline constexpr size_t kMaxListBytes = size_t{64} << 20;   // Applies to one page of a list.
 inline constexpr int kListPageSize = 500;
 
+// Restricts a list or a watch. An empty string selects all objects.
 struct Selector {
-  std::string labels;  // "app=x,tier in (a,b)", as in the query; "" = all
-  std::string fields;  // "metadata.name=x"
+  std::string labels;  // A label selector, such as "app=x,tier in (a,b)".
+  std::string fields;  // A field selector, such as "metadata.name=x".
 };
 
 struct ListOptions {
-  std::string ns;  // "" = all namespaces
+  std::string ns;  // Empty for all namespaces.
   Selector selector;
   int limit = kListPageSize;
-  std::string continue_token;  // of the page before
+  std::string continue_token;  // The token from the previous page. Empty for the first page.
 };
 struct ListPage {
-  std::vector<Json> items;  // with apiVersion and kind
+  std::vector<Json> items;  // Each item includes apiVersion and kind.
   std::string resource_version;
-  std::string continue_token;  // "" = the last page
+  std::string continue_token;  // Empty on the last page.
 };
 
 struct WatchOptions {
   std::string ns;
   Selector selector;
-  std::string resource_version;  // events after this one; bookmarks are always asked for
+  std::string resource_version;  // The watch delivers the events after this version, including bookmarks.
 };
 struct WatchEvent {
   enum class Type { kAdded, kModified, kDeleted, kBookmark };
   Type type = Type::kBookmark;
-  std::shared_ptr<const Json> object;  // of a bookmark: metadata.resourceVersion only
+  std::shared_ptr<const Json> object;  // For a bookmark, only metadata.resourceVersion is meaningful.
 };
 
 class Watch {
  public:
-  virtual ~Watch() = default;  // closes
-  // The next event. kDeadlineExceeded: nothing came for `patience`, the watch still stands; kOutOfRange: list
-  // again; kUnavailable: the stream ended, watch again from the last resource version; kCancelled: Close was
-  // called. One waiter.
+  virtual ~Watch() = default;  // Closes the watch.
+  // Returns the next event. Only one caller may wait at a time. The errors are:
+  // - kDeadlineExceeded: No event arrived within `patience`. The watch is still open.
+  // - kOutOfRange: The resource version is too old. The caller must list again.
+  // - kUnavailable: The stream has ended. The caller can watch again from the last resource version.
+  // - kCancelled: Close() was called.
   virtual env::Task<StatusOr<WatchEvent>> Next(absl::Duration patience) = 0;
-  // Wakes who waits in Next. Idempotent.
+  // Closes the watch and wakes any caller that is blocked in Next(). Safe to call more than once.
   virtual void Close() = 0;
 };
 
@@ -76,16 +85,17 @@ enum class Subresource { kNone, kStatus, kScale };
 
 struct ApplyOptions {
   std::string field_manager;
-  bool force = true;  // takes over fields that others own
+  bool force = true;  // If true, the request takes over fields that other managers own.
   Subresource subresource = Subresource::kNone;
-  bool dry_run = false;  // the server judges it and answers as it would, and nothing is changed
+  bool dry_run = false;  // If true, the server validates the request and responds, but stores nothing.
 };
 
 struct DeleteOptions {
-  std::optional<std::string> uid;  // preconditions: kAborted if they don't hold
+  // Preconditions. Delete() returns kAborted if the stored object has another uid or resource version.
+  std::optional<std::string> uid;
   std::optional<std::string> resource_version;
   std::optional<int64_t> grace_period_s;
-  bool foreground = false;  // propagationPolicy: Foreground; else Background
+  bool foreground = false;  // Selects the propagationPolicy Foreground instead of Background.
 };
 
 class Client {
@@ -96,25 +106,28 @@ class Client {
   virtual env::Task<StatusOr<ListPage>> List(Resource resource, ListOptions options) = 0;
   virtual env::Task<StatusOr<std::unique_ptr<Watch>>> StartWatch(Resource resource, WatchOptions options) = 0;
 
-  // Each of these returns the object as it is stored afterwards.
+  // Each of the next four methods returns the object as it is stored after the request.
   virtual env::Task<StatusOr<Json>> Create(Resource resource, Json object) = 0;
-  // PUT: the whole object; metadata.resourceVersion in it, if any, must still be the stored one.
+  // Replaces the whole object (HTTP PUT). If `object` has a metadata.resourceVersion, it must match the
+  // stored one.
   virtual env::Task<StatusOr<Json>> Replace(Resource resource, Json object, Subresource subresource) = 0;
-  // Server-side apply: makes or changes the object so that it has these fields, which `field_manager` then
-  // owns; fields that it owned and doesn't name any more are removed.
+  // Creates or updates the object with server-side apply. The field manager then owns the fields in `object`.
+  // Fields that it owned before and that `object` omits are removed.
   virtual env::Task<StatusOr<Json>> Apply(Resource resource, Json object, ApplyOptions options) = 0;
-  // JSON merge patch (RFC 7396).
+  // Applies a JSON merge patch (RFC 7396).
   virtual env::Task<StatusOr<Json>> MergePatch(Resource resource, ObjectName name, Json patch,
                                                Subresource subresource) = 0;
-  // OK also says: it is being deleted, finalizers may keep it for a while.
+  // Requests the deletion of the object. After a successful call, finalizers may still keep the object alive.
   virtual env::Task<Status> Delete(Resource resource, ObjectName name, DeleteOptions options) = 0;
 };
 
-// What a 429 or 503 said of when to come again; attached to the status by the client.
+// Returns the retry delay that the server sent with an HTTP 429 or 503 error, if there was one.
 std::optional<absl::Duration> RetryAfter(const Status& status);
+// Returns `status` with a retry delay attached, which RetryAfter() can read.
 Status WithRetryAfter(Status status, absl::Duration delay);
 
-// A Status object of the API (metav1.Status) or, if `body` isn't one, an HTTP code as a Status of ours.
+// Converts a response to a Status with one of the codes above. If `body` is a metav1.Status, it provides the
+// reason and the message. Pass an `http_code` of 0 for the error event of a watch, whose code is in `body`.
 Status StatusFromAnswer(int http_code, const Json& body);
 
 }  // namespace dohle::k8s

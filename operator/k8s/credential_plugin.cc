@@ -9,7 +9,7 @@
 namespace dohle::k8s {
 namespace {
 
-// What a plugin finds in its environment.
+// The environment variable that passes the ExecCredential request to the plugin.
 constexpr char kRequestVariable[] = "KUBERNETES_EXEC_INFO";
 
 std::string RequestOf(const CredentialPlugin& plugin, bool interactive, const ServerAccess& access) {

@@ -1,5 +1,5 @@
-// Programs that know who somebody is: what kubeconfig files have under `exec`, as EKS, GKE and AKS write
-// them. https://kubernetes.io/docs/reference/config-api/client-authentication.v1/ Stateless.
+// Runs the credential plugins that kubeconfig files configure under `exec`, as EKS, GKE and AKS do. See
+// https://kubernetes.io/docs/reference/config-api/client-authentication.v1/
 #pragma once
 
 #include <string>
@@ -11,21 +11,22 @@
 namespace dohle::k8s {
 
 struct CredentialPlugin {
-  std::string api_version;            // "client.authentication.k8s.io/v1", or v1beta1
-  env::ProgramQuestion question;      // without what the plugin is told of the request
-  std::string interactive_mode;       // Never, IfAvailable, Always; "" = IfAvailable
-  bool provide_cluster_info = false;  // it wants to know which API server it is for
-  std::string install_hint;           // for people who don't have it
+  std::string api_version;            // Either client.authentication.k8s.io/v1 or its v1beta1.
+  env::ProgramQuestion question;      // The command and its environment, without KUBERNETES_EXEC_INFO.
+  std::string interactive_mode;       // Never, IfAvailable or Always. Empty means IfAvailable.
+  bool provide_cluster_info = false;  // If true, the plugin receives the details of the API server.
+  std::string install_hint;           // The text to show if the plugin is not installed.
 };
 
-// Where plugins may run.
+// Describes how this process can run plugins.
 struct PluginHost {
-  env::AskProgram ask;    // null: nowhere
-  bool terminal = false;  // our standard input is one: a plugin may ask the user there
+  env::AskProgram ask;    // Runs a program. If it is null, plugins are not supported.
+  bool terminal = false;  // True if standard input is a terminal, so that a plugin can prompt the user.
 };
 
-// Runs the plugin, which may take as long as its user needs to log in, and puts the token or the certificate
-// that it gives into `access`, whose server is set. Failures are sentences for people that name the program.
+// Runs the plugin and stores the token or client certificate that it returns in `access`. The call blocks for
+// as long as the user needs to log in. `access->server` must be set, and `host.ask` must not be null. Error
+// messages are worded for the user and name the program.
 Status AskPlugin(const CredentialPlugin& plugin, const PluginHost& host, ServerAccess* access);
 
 }  // namespace dohle::k8s

@@ -26,7 +26,8 @@ StatusOr<ServerAccess> InClusterAccess(env::FileSystem& files, const std::string
                       "not in a pod: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT aren't set");
   }
   ServerAccess access;
-  // cpprestsdk takes no IPv6 literals; the name stands in the server's certificate as well.
+  // cpprestsdk does not accept IPv6 literals. The Service's name works instead, because the server's
+  // certificate contains it too.
   const bool ipv6 = host.find(':') != std::string::npos;
   access.server = fmt::format("https://{}:{}", ipv6 ? "kubernetes.default.svc" : host, port);
   access.token_file = env::JoinPath(kServiceAccount, "token");

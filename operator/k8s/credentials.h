@@ -1,5 +1,5 @@
-// How to reach an API server and as whom: what a kubeconfig file or a pod's service account comes to. The
-// executor's thread only.
+// The address of an API server and the credentials for it, as read from a kubeconfig file or from a Pod's
+// service account. The classes are not thread-safe and must be used on the executor's thread.
 #pragma once
 
 #include <optional>
@@ -12,34 +12,38 @@
 namespace dohle::k8s {
 
 struct ServerAccess {
-  std::string server;  // "https://10.0.0.1:443", with a path behind it at some providers
-  // PEM. The server's certificate is verified against `ca`, or the machine's authorities if that is empty.
+  std::string server;  // For example "https://10.0.0.1:443". Some providers append a path.
+  // The CA certificates (PEM) that verify the server. If empty, the system's CA certificates are used.
   std::string ca;
-  std::string ca_file;  // where `ca` was read, if another may come to stand there while the client is used
+  std::string ca_file;  // The file that `ca` came from, if it may be rotated while the client runs.
   bool skip_verification = false;
-  std::string tls_server_name;     // what the certificate must be for; "" = the host of `server`
-  std::string client_certificate;  // PEM; both or none
+  // The name that the server's certificate must match. If empty, it is the host of `server`.
+  std::string tls_server_name;
+  std::string client_certificate;  // In PEM format. It is set if and only if `client_key` is set.
   std::string client_key;
-  std::string token;       // bearer token; of no account if there is a file
-  std::string token_file;  // likewise: read again by TokenSource
-  std::string ns;          // the namespace that goes with it; "" = not said
+  std::string token;       // The bearer token. It is ignored if `token_file` is set.
+  std::string token_file;  // A file with the bearer token, which TokenSource reads periodically.
+  std::string ns;          // The default namespace, or empty if none is configured.
 };
 
-// From inside a pod. `host` and `port` are the variables KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT.
-// kFailedPrecondition with what is missing if this isn't a pod with a service account.
+// Returns the credentials of the Pod's service account. `host` and `port` are the values of
+// KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT. If the process does not run in a Pod with a service
+// account, returns kFailedPrecondition with a message that names the missing part.
 StatusOr<ServerAccess> InClusterAccess(env::FileSystem& files, const std::string& host,
                                        const std::string& port);
 
-// A file that somebody else replaces now and then, as the kubelet does those of a service account. It is read
-// again after a minute at the latest: what is new is there well before the old ends.
+// Caches a file that another process replaces from time to time, as the kubelet does with the files of a
+// service account. The cache expires after a minute. That is soon enough, because new credentials appear well
+// before the old ones expire.
 class RotatingFile {
  public:
-  // `content`: what it is known to say, if anything. `files` and `clock` outlive it.
+  // `content` is the content of the file if the caller already knows it, and otherwise empty. `files` and
+  // `clock` must outlive this object.
   RotatingFile(std::string path, std::string content, env::FileSystem& files, const env::Clock& clock);
-  // What it said last: one that is gone or empty says nothing new. Why there is nothing, if it has never said
-  // anything.
+  // Returns the most recent content. If the file is missing or empty, returns the previous content. Returns
+  // an error only if there has never been any content.
   StatusOr<std::string> Read();
-  // What it said isn't good any more: the next Read looks.
+  // Expires the cache, so that the next Read() reads the file again.
   void Refused() { read_again_ = env::MonotonicTime(); }
 
  private:
@@ -50,19 +54,19 @@ class RotatingFile {
   env::MonotonicTime read_again_;
 };
 
-// The bearer token of a ServerAccess, from a RotatingFile if there is one.
+// Provides the bearer token of a ServerAccess. If the token comes from a file, follows changes to that file.
 class TokenSource {
  public:
-  // `files` and `clock` outlive it.
+  // `files` and `clock` must outlive this object.
   TokenSource(const ServerAccess& access, env::FileSystem& files, const env::Clock& clock);
-  // "" if none is used. kUnauthenticated if there should be one and it has never been readable; later on the
-  // last one that was is taken.
+  // Returns the token, or an empty string if no token is configured. If the token file cannot be read,
+  // returns the last token that was read, or kUnauthenticated if there is none.
   StatusOr<std::string> Token();
-  // The server doesn't take the token any more: the next call reads the file.
+  // Reports that the server has rejected the token, so that the next Token() reads the file again.
   void Refused();
 
  private:
-  const std::string token_;  // without a file
+  const std::string token_;  // Used only if there is no token file.
   std::optional<RotatingFile> file_;
 };
 

@@ -39,7 +39,7 @@ TEST_F(CredentialsTest, ReadsAServiceAccount) {
   EXPECT_EQ(access->server, "https://kubernetes.default.svc:443");
 }
 
-TEST_F(CredentialsTest, SaysWhatIsMissing) {
+TEST_F(CredentialsTest, ReportsWhatIsMissingOutsideAPod) {
   StatusOr<ServerAccess> access = InClusterAccess(files_, "", "");
   EXPECT_THAT(std::string(Message(access.status())), HasSubstr("KUBERNETES_SERVICE_HOST"));
   access = InClusterAccess(files_, "10.0.0.1", "443");
@@ -72,7 +72,7 @@ TEST_F(CredentialsTest, FollowsATokenThatRotates) {
   EXPECT_EQ(*tokens.Token(), "third") << "better an old one than none";
 }
 
-TEST_F(CredentialsTest, TakesATokenAsItIs) {
+TEST_F(CredentialsTest, ReturnsStaticToken) {
   ServerAccess access;
   EXPECT_EQ(*TokenSource(access, files_, node_.env().clock).Token(), "");
   access.token = "t";

@@ -11,7 +11,7 @@
 namespace dohle::k8s {
 namespace {
 
-// The API server's limits.
+// The first three limits follow from the API server's validation of Events.
 constexpr size_t kMaxNoteBytes = 1024;
 constexpr size_t kMaxWordBytes = 128;
 constexpr size_t kMaxNamePart = 200;
@@ -19,7 +19,7 @@ constexpr int kAttempts = 3;
 constexpr absl::Duration kBackOff = absl::Seconds(1);
 constexpr absl::Duration kMaxBackOff = absl::Seconds(30);
 
-// At most `max` bytes, without the half of a character at the end.
+// Truncates `text` to at most `max` bytes without splitting a UTF-8 character.
 std::string Cut(std::string_view text, size_t max) {
   if (text.size() <= max) return std::string(text);
   while (max > 0 && (static_cast<unsigned char>(text[max]) & 0xc0) == 0x80) --max;
@@ -33,7 +33,7 @@ std::string KeyOf(const Regarding& regarding, EventType type, std::string_view r
                      note);
 }
 
-// Events of objects that are in no namespace live in this one.
+// Returns the namespace of the Event. Events about cluster-scoped objects go into the default namespace.
 std::string NamespaceOf(const Regarding& regarding) {
   return regarding.name.ns.empty() ? "default" : regarding.name.ns;
 }
@@ -92,7 +92,8 @@ void EventRecorder::Record(const Regarding& regarding, EventType type, std::stri
   Enqueue(key, &known_.emplace(key, std::move(entry)).first->second);
 }
 
-// For one more in known_ and in the queue: forgets what was quiet longest.
+// Makes room for one more entry by evicting the least recently recorded entries that are not queued. Returns
+// false if the queue is full or nothing can be evicted.
 bool EventRecorder::MakeRoom(int64_t now_ms) {
   if (queue_.size() >= options_.max_queued) return false;
   if (known_.size() < options_.max_known) return true;
@@ -153,7 +154,7 @@ env::Task<void> EventRecorder::WaitForToken() {
       tokens_ -= 1;
       co_return;
     }
-    // Never shorter than the clock's grain.
+    // The extra millisecond keeps the delay from being shorter than the clock's resolution.
     const absl::Duration missing = absl::Seconds((1 - tokens_) / options_.per_second) + absl::Milliseconds(1);
     co_await stop_.SleepFor(missing);
   }
@@ -168,7 +169,7 @@ env::Task<void> EventRecorder::WriteWithRetries(std::string key) {
     }
     if (attempt == kAttempts || !WorthRetrying(status)) {
       ++counts_.dropped;
-      // If it comes again it is a new one.
+      // Forget the entry, so that a repetition creates a new Event.
       if (const auto found = known_.find(key); found != known_.end() && !found->second.queued) {
         known_.erase(found);
       }
@@ -181,14 +182,14 @@ env::Task<void> EventRecorder::WriteWithRetries(std::string key) {
 env::Task<Status> EventRecorder::Write(std::string key) {
   auto found = known_.find(key);
   if (found == known_.end()) co_return OkStatus();
-  // What is recorded from here on isn't in what is written, and queues the entry again.
+  // A repetition from now on is not part of this write, so it must queue the entry again.
   found->second.queued = false;
   if (found->second.event_name.empty()) found->second.event_name = NewName(found->second.regarding);
   const Entry entry = found->second;
   if (!entry.created) {
     Json event = EventOf(entry);
     const Status status = (co_await client_.Create(kEvents, std::move(event))).status();
-    // It exists if an attempt before was done after all.
+    // The Event already exists if an earlier attempt succeeded but its response was lost.
     if (!status.ok() && status.code() != StatusCode::kAlreadyExists) co_return status;
     SetCreated(key, entry.event_name, true);
     co_return OkStatus();
@@ -198,7 +199,7 @@ env::Task<Status> EventRecorder::Write(std::string key) {
   const Status status =
       (co_await client_.MergePatch(kEvents, std::move(name), std::move(patch), Subresource::kNone)).status();
   if (status.code() != StatusCode::kNotFound) co_return status;
-  // The server forgets events after an hour: once more as a new one.
+  // The server deletes Events after an hour. Return a retriable error, so that the next attempt recreates it.
   SetCreated(key, entry.event_name, false);
   co_return MakeStatus(StatusCode::kUnavailable, "the event is gone");
 }

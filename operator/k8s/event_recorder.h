@@ -1,7 +1,9 @@
-// Events for people (kubectl describe, kubectl events): https://kubernetes.io/docs/reference/kubernetes-api/
-// cluster-resources/event-v1/ What is recorded again within a while becomes a series of the first one instead
-// of an event of its own. Best effort: the queue and the rate are bounded, what doesn't fit is counted and
-// forgotten. The executor's thread only.
+// Records the Kubernetes Events that `kubectl describe` and `kubectl events` show. See
+// https://kubernetes.io/docs/reference/kubernetes-api/cluster-resources/event-v1/
+//
+// If the same event is recorded again soon, the recorder updates the series of the existing Event instead of
+// creating another one. Delivery is best effort. The queue and the rate are bounded, and events that do not
+// fit are counted and dropped. The class is not thread-safe and must be used on one executor.
 #pragma once
 
 #include <cstdint>
@@ -23,48 +25,52 @@ inline constexpr char kReportingController[] = "dohle.dev/operator";
 
 enum class EventType { kNormal, kWarning };
 
-// Which object an event is about.
+// Identifies the object that an event is about.
 struct Regarding {
   std::string api_version;
   std::string kind;
   ObjectName name;
   std::string uid;
 };
-// Of an object as it was read.
+// Returns the reference to `object`, which was read from the API server.
 Regarding RegardingOf(const Json& object);
 
 class EventRecorder {
  public:
   struct Options {
-    std::string reporting_instance;                    // the operator's pod
-    size_t max_queued = 256;                           // events that wait to be written
-    size_t max_known = 1024;                           // that may still become a series
-    absl::Duration series_window = absl::Minutes(10);  // the same again after so long is a new event
+    std::string reporting_instance;  // The name of the operator's Pod.
+    size_t max_queued = 256;         // The limit for events that wait to be written.
+    size_t max_known = 1024;         // The limit for events that are remembered to detect repetitions.
+    // An event that repeats after a longer pause than this creates a new Event.
+    absl::Duration series_window = absl::Minutes(10);
+    // The rate and the size of the token bucket that limits the writes.
     double per_second = 5;
     double burst = 25;
   };
   struct Counts {
     int64_t written = 0;
-    int64_t dropped = 0;  // the queue was full, or the server wouldn't take it
+    int64_t dropped = 0;  // Events that found the queue full or could not be written.
   };
 
-  // `client` and `env` outlive Run.
+  // `client` and `env` must outlive this object and the coroutine that Run() returns.
   EventRecorder(Client& client, env::Env& env, Options options);
 
-  // `reason` and `action` in UpperCamelCase; `note` is for people, cut after 1 KiB. Never waits.
+  // Queues an event without waiting. `reason` and `action` are in UpperCamelCase. `note` is a text for the
+  // user, and it is truncated to 1 KiB.
   void Record(const Regarding& regarding, EventType type, std::string_view reason, std::string_view action,
               std::string_view note);
-  // Writes what is recorded, until Stop. Once; this object outlives it.
+  // Writes the queued events until Stop() is called. Call it only once. This object must outlive the
+  // coroutine.
   env::Task<void> Run();
-  // What is queued then is not written.
+  // Makes Run() return. Events that are still queued are not written.
   void Stop();
   const Counts& counts() const { return counts_; }
 
  private:
   struct Entry {
     Regarding regarding;
-    std::string event_name;  // "" = not chosen yet
-    bool created = false;    // the server has it, as far as we know
+    std::string event_name;  // The name of the Event object. Empty until the first write.
+    bool created = false;    // True if the Event is believed to exist on the server.
     EventType type = EventType::kNormal;
     std::string reason;
     std::string action;
@@ -88,7 +94,7 @@ class EventRecorder {
   env::Env& env_;
   const Options options_;
   absl::flat_hash_map<std::string, Entry> known_;
-  std::deque<std::string> queue_;  // keys of known_
+  std::deque<std::string> queue_;  // The keys of the entries in known_ that wait to be written.
   std::shared_ptr<env::OneShot<bool>> waiter_;
   env::StopSignal stop_;
   double tokens_;

@@ -14,7 +14,7 @@
 namespace dohle::k8s {
 namespace {
 
-// Takes events, slowly, and fails when told to.
+// A fake API server that accepts only Events. Each request takes 10 ms and returns the next scripted result.
 class EventServer : public Client {
  public:
   struct Seen {
@@ -41,7 +41,7 @@ class EventServer : public Client {
   env::Task<Status> Delete(Resource, ObjectName, DeleteOptions) override { return Never(); }
 
   std::vector<Seen> seen;
-  std::deque<Status> answers;  // OK beyond
+  std::deque<Status> answers;  // The results of the next requests. Later requests succeed.
 
  private:
   static env::Task<StatusOr<Json>> Take(EventServer* server, Seen entry) {
@@ -79,7 +79,7 @@ class EventRecorderTest : public ::testing::Test {
   std::unique_ptr<EventRecorder> recorder_;
 };
 
-TEST_F(EventRecorderTest, WritesWhatTheApiAsksFor) {
+TEST_F(EventRecorderTest, WritesRequiredFields) {
   Start();
   Record("broker 2 isn't in sync");
   After(absl::Seconds(1));
@@ -103,7 +103,7 @@ TEST_F(EventRecorderTest, WritesWhatTheApiAsksFor) {
   EXPECT_EQ(recorder_->counts().written, 1);
 }
 
-TEST_F(EventRecorderTest, MakesASeriesOfTheSame) {
+TEST_F(EventRecorderTest, AggregatesRepeatedEventsIntoSeries) {
   Start();
   Record("same");
   After(absl::Seconds(1));
@@ -118,7 +118,7 @@ TEST_F(EventRecorderTest, MakesASeriesOfTheSame) {
   EXPECT_EQ(server_.seen[1].body["series"]["count"], 2);
   EXPECT_EQ(server_.seen[2].verb, "create");
   EXPECT_EQ(server_.seen[3].body["series"]["count"], 7) << "five at once are one update";
-  // After a while it is an event of its own.
+  // After the series window has passed, a repetition creates a new Event.
   After(absl::Minutes(11));
   Record("same");
   After(absl::Seconds(1));
@@ -128,7 +128,7 @@ TEST_F(EventRecorderTest, MakesASeriesOfTheSame) {
   EXPECT_FALSE(server_.seen[4].body.contains("series"));
 }
 
-TEST_F(EventRecorderTest, StartsAnewWhenTheServerHasForgotten) {
+TEST_F(EventRecorderTest, RecreatesEventThatServerHasDeleted) {
   Start();
   Record("same");
   After(absl::Seconds(1));
@@ -167,7 +167,7 @@ TEST_F(EventRecorderTest, BoundsTheQueueAndTheRate) {
   options.per_second = 2;
   options.burst = 10;
   Start(options);
-  // The first is on its way at once, so one more fits.
+  // The first event may leave the queue immediately, which makes room for one more.
   for (int i = 0; i < 200; ++i) Record(std::to_string(i));
   EXPECT_GE(recorder_->counts().dropped, 149);
   EXPECT_LE(recorder_->counts().dropped, 150);
@@ -180,7 +180,7 @@ TEST_F(EventRecorderTest, BoundsTheQueueAndTheRate) {
   EXPECT_EQ(server_.seen.size() + static_cast<size_t>(recorder_->counts().dropped), 200u);
 }
 
-TEST_F(EventRecorderTest, ForgetsWhatWasQuietLongest) {
+TEST_F(EventRecorderTest, EvictsLeastRecentlyRecordedEvent) {
   EventRecorder::Options options;
   options.max_known = 3;
   Start(options);
@@ -196,7 +196,7 @@ TEST_F(EventRecorderTest, ForgetsWhatWasQuietLongest) {
   EXPECT_EQ(server_.seen[5].verb, "create");
 }
 
-TEST_F(EventRecorderTest, KeepsToTheApisLimits) {
+TEST_F(EventRecorderTest, RespectsApiLimits) {
   Start();
   std::string note(1023, 'x');
   note += "\xc3\xa4 and more";

@@ -1,4 +1,5 @@
-// The JSON of Kubernetes objects. Headers include this; sources that look inside include <nlohmann/json.hpp>.
+// The JSON type of Kubernetes objects. This header only declares the type, so sources that access a value
+// must also include <nlohmann/json.hpp>.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -9,12 +10,13 @@ namespace dohle::k8s {
 
 using Json = nlohmann::json;
 
-// The library's own reader and writer are templates: each source that calls them takes seconds more to
-// compile.
+// Use the following functions instead of Json::parse() and Json::dump(). Those are templates, which add
+// seconds to the compile time of every source that calls them.
 
-// What is no JSON is discarded (Json::is_discarded). Of bytes from outside ask ParseJson (object.h).
+// Parses `text`. If it is not valid JSON, is_discarded() is true for the result. For untrusted input, use
+// ParseJson() from object.h instead.
 Json ReadJson(std::string_view text);
-// On one line, or with so many spaces a level. What is no UTF-8 is replaced.
+// Serialises `json` on one line, or with `indent` spaces for each level. Invalid UTF-8 is replaced.
 std::string WriteJson(const Json& json, int indent = -1);
 
 }  // namespace dohle::k8s

@@ -17,7 +17,7 @@ Status Refuse(fmt::format_string<Args...> format, Args&&... args) {
   return MakeStatus(StatusCode::kInvalidArgument, format, std::forward<Args>(args)...);
 }
 
-// One file while it is read. yaml-cpp's exceptions pass through here up to ReadKubeconfig.
+// Reads one kubeconfig file. The exceptions of yaml-cpp pass through this class, and ReadFile() catches them.
 class Reader {
  public:
   Reader(env::FileSystem& files, std::string directory, const PluginHost& plugins)
@@ -71,7 +71,8 @@ class Reader {
     return path.starts_with("/") ? path : env::JoinPath(directory_, path);
   }
 
-  // `key`-data in base64, else the file that `key` names, else "".
+  // Returns the decoded value of `key`-data, or else the content of the file that `key` names. Returns an
+  // empty string if neither is set.
   StatusOr<std::string> Pem(const YAML::Node& node, const std::string& key) {
     if (const std::string data = Text(node[key + "-data"]); !data.empty()) {
       std::string decoded;
@@ -116,7 +117,7 @@ class Reader {
     access->token = Text(user["token"]);
     const std::string token_file = Text(user["tokenFile"]);
     if (!token_file.empty()) access->token_file = Resolve(token_file);
-    // As with kubectl, a token that is there already counts.
+    // Like kubectl, skip the plugin if the user already has a token.
     const YAML::Node exec = user["exec"];
     if (!exec || !access->token.empty() || !token_file.empty()) return OkStatus();
     DOHLE_ASSIGN_OR_RETURN(const CredentialPlugin plugin, ReadPlugin(exec));
@@ -151,7 +152,7 @@ class Reader {
   const PluginHost& plugins_;
 };
 
-// What `read` makes of the file; in failures its path stands first.
+// Parses the file and passes its root to `read`. Prefixes the message of any parsing error with `path`.
 template <typename T, typename Read>
 StatusOr<T> ReadFile(env::FileSystem& files, const std::string& path, Read read) {
   DOHLE_ASSIGN_OR_RETURN(const std::string text, files.ReadWhole(path, kMostBytes));

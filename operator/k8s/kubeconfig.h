@@ -1,5 +1,6 @@
-// kubeconfig files, as kubectl reads them: https://kubernetes.io/docs/reference/config-api/kubeconfig.v1/
-// One file; lists of them and auth providers aren't supported and said so. Stateless.
+// Reads kubeconfig files as kubectl does. See https://kubernetes.io/docs/reference/config-api/kubeconfig.v1/
+//
+// Merging several files is not supported. A user with `auth-provider`, `username` or `as` is rejected.
 #pragma once
 
 #include <string>
@@ -10,19 +11,24 @@
 
 namespace dohle::k8s {
 
-// What `context`, or the file's current-context if that is "", says in the file at `path`. The files that it
-// names are read from `files` now, but for a tokenFile; relative paths are relative to the file's directory.
-// A plugin (`exec`) is run in `plugins`, once: what it gives ends after a while, so it is of no use to
-// servers. Failures are sentences for people that name the file: kNotFound, kInvalidArgument.
+// Returns the server and the credentials of `context` in the kubeconfig file at `path`. If `context` is
+// empty, uses the file's current-context. All files that the context refers to are read immediately, except
+// for a tokenFile. Relative paths are relative to the directory of `path`.
+//
+// A credential plugin (`exec`) is run once through `plugins`. Its credentials expire and are never renewed,
+// so plugins are unsuitable for long-running processes.
+//
+// Errors (kNotFound, kInvalidArgument) are worded for the user and name the file.
 StatusOr<ServerAccess> ReadKubeconfig(env::FileSystem& files, const std::string& path,
                                       const std::string& context = "", const PluginHost& plugins = {});
 
-// Just the namespace that goes with the context; "" = not said. Whatever else is there may be of no use.
+// Returns the namespace of `context`, or an empty string if it has none. The cluster and the user are not
+// read, so this works even if ReadKubeconfig() would reject them.
 StatusOr<std::string> KubeconfigNamespace(env::FileSystem& files, const std::string& path,
                                           const std::string& context = "");
 
-// The file to read, as kubectl chooses it: what an option names, or the variable KUBECONFIG, or the one below
-// HOME; "" = isn't set.
+// Chooses the kubeconfig file as kubectl does. Returns the value of the command-line `option`, or else the
+// value of KUBECONFIG, or else .kube/config in the directory `home`. An empty argument means unset.
 std::string KubeconfigPath(std::string_view option, std::string_view kubeconfig, std::string_view home);
 
 }  // namespace dohle::k8s

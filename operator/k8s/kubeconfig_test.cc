@@ -46,7 +46,7 @@ class KubeconfigTest : public ::testing::Test {
     EXPECT_TRUE(files_.WriteWhole(kPath, text).ok());
     return ReadKubeconfig(files_, kPath, context);
   }
-  // kTwoContexts with one thing replaced.
+  // Replaces `what` with `by` in kTwoContexts, and returns the message of the resulting error.
   std::string Refusal(const std::string& what, const std::string& by) {
     std::string text = kTwoContexts;
     const size_t at = text.find(what);
@@ -106,7 +106,7 @@ TEST_F(KubeconfigTest, SaysWhatIsWrong) {
               HasSubstr("bad conversion"));
 }
 
-// As `aws eks update-kubeconfig` writes it, with a bit of the others.
+// The output of `aws eks update-kubeconfig`, with some fields that other providers use.
 constexpr char kWithPlugin[] = R"(
 current-context: eks
 contexts:
@@ -130,7 +130,7 @@ users:
 
 class PluginTest : public KubeconfigTest {
  protected:
-  // What comes of a plugin that prints `printed`, or doesn't run.
+  // Reads the kubeconfig `text` with a fake plugin whose output or error is `printed`.
   StatusOr<ServerAccess> Ask(const std::string& text, StatusOr<std::string> printed, bool terminal = false) {
     EXPECT_TRUE(files_.WriteWhole(kPath, text).ok());
     PluginHost host;
@@ -155,7 +155,7 @@ class PluginTest : public KubeconfigTest {
   std::vector<env::ProgramQuestion> asked_;
 };
 
-TEST_F(PluginTest, GivesAToken) {
+TEST_F(PluginTest, ProvidesToken) {
   const StatusOr<ServerAccess> access = Ask(kWithPlugin, Credential(R"({"token": "t"})"));
   ASSERT_TRUE(access.ok()) << access.status();
   EXPECT_EQ(access->token, "t");
@@ -173,7 +173,7 @@ TEST_F(PluginTest, GivesAToken) {
       R"({"certificate-authority-data":"UEVN","server":"https://eks.example"},"interactive":false}})");
 }
 
-TEST_F(PluginTest, GivesACertificateAndMayAskTheUser) {
+TEST_F(PluginTest, ProvidesCertificateAndMayPromptUser) {
   const std::string status = R"({"clientCertificateData": "CERT", "clientKeyData": "KEY"})";
   const StatusOr<ServerAccess> access =
       Ask(With("command: aws", "command: bin/me"), Credential(status), true);
@@ -187,7 +187,7 @@ TEST_F(PluginTest, GivesACertificateAndMayAskTheUser) {
   EXPECT_FALSE(asked_[1].may_ask);
 }
 
-TEST_F(PluginTest, IsNotAskedWhereATokenIs) {
+TEST_F(PluginTest, IsNotRunIfUserHasToken) {
   const StatusOr<ServerAccess> access = Ask(With("    exec:", "    token: mine\n    exec:"), "");
   ASSERT_TRUE(access.ok()) << access.status();
   EXPECT_EQ(access->token, "mine");
@@ -209,8 +209,8 @@ TEST_F(PluginTest, SaysWhatIsWrong) {
   EXPECT_THAT(refusal(With("command: aws", "x: y"), ""), HasSubstr("exec has no command"));
 }
 
-// For kubectl, which asks the plugin itself.
-TEST_F(PluginTest, IsNotAskedForTheNamespace) {
+// KubeconfigNamespace() serves commands that delegate to kubectl, which runs the plugin itself.
+TEST_F(PluginTest, IsNotRunToReadNamespace) {
   ASSERT_TRUE(files_.WriteWhole(kPath, kWithPlugin).ok());
   EXPECT_EQ(KubeconfigNamespace(files_, kPath).value_or("none"), "kafka");
   EXPECT_THAT(std::string(Message(KubeconfigNamespace(files_, kPath, "x").status())),
@@ -218,7 +218,7 @@ TEST_F(PluginTest, IsNotAskedForTheNamespace) {
   EXPECT_FALSE(ReadKubeconfig(files_, kPath).ok());
 }
 
-TEST(KubeconfigPathTest, TheOptionGoesBeforeTheVariable) {
+TEST(KubeconfigPathTest, OptionTakesPrecedenceOverVariable) {
   EXPECT_EQ(KubeconfigPath("a", "b", "/home/c"), "a");
   EXPECT_EQ(KubeconfigPath("", "b", "/home/c"), "b");
   EXPECT_EQ(KubeconfigPath("", "", "/home/c"), "/home/c/.kube/config");

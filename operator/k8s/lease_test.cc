@@ -25,7 +25,7 @@ TEST(LeaseTest, ReadsWhatItWrites) {
   EXPECT_EQ(*read, lease);
 }
 
-TEST(LeaseTest, LeavesTheRestAndDropsWhatIsUnset) {
+TEST(LeaseTest, PreservesOtherFieldsAndRemovesUnsetOnes) {
   const StatusOr<Json> stored = ParseJson(R"({"kind": "Lease", "metadata": {"name": "l", "namespace": "n",
     "resourceVersion": "9", "labels": {"a": "b"}}, "spec": {"holderIdentity": "x", "strategy": "other",
     "leaseDurationSeconds": 15, "acquireTime": null, "renewTime": "2026-11-21T12:00:05.123456Z"}})");
@@ -44,7 +44,7 @@ TEST(LeaseTest, LeavesTheRestAndDropsWhatIsUnset) {
   EXPECT_EQ(written["metadata"]["resourceVersion"], "9");
 }
 
-TEST(LeaseTest, RefusesOtherTypes) {
+TEST(LeaseTest, RejectsWrongTypes) {
   EXPECT_TRUE(ReadLease({{"metadata", {{"name", "l"}}}}).ok());
   for (const char* spec : {R"(5)", R"({"holderIdentity": 5})", R"({"leaseDurationSeconds": "15"})",
                            R"({"leaseDurationSeconds": -1})", R"({"leaseTransitions": 1.5})",

@@ -3,7 +3,7 @@
 namespace dohle::k8s {
 
 void LineBuffer::Append(std::string_view bytes) {
-  // Moves what is left to the front once that is cheaper than what was taken since the last time.
+  // Compact the buffer only when at least half of it is consumed, which keeps the amortised cost linear.
   if (begin_ > 0 && begin_ >= buffered()) {
     bytes_.erase(0, begin_);
     scanned_ -= begin_;
@@ -29,7 +29,7 @@ std::optional<std::string> LineBuffer::TakeLine() {
   if (!HasLine()) return std::nullopt;
   std::string line = bytes_.substr(begin_, scanned_ - begin_);
   begin_ = ++scanned_;
-  // A watch is quiet most of the time: one large object shouldn't be paid for ever after.
+  // A watch is idle most of the time, so release the memory that one large object may have needed.
   if (begin_ == bytes_.size()) Clear();
   return line;
 }

@@ -1,4 +1,5 @@
-// Lines out of a stream of bytes that come in pieces: the framing of a watch. Pure.
+// Splits a byte stream that arrives in arbitrary pieces into lines, which are the events of a watch. The
+// class is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -13,14 +14,16 @@ class LineBuffer {
   explicit LineBuffer(size_t max_line_bytes) : max_line_bytes_(max_line_bytes) {}
 
   void Append(std::string_view bytes);
-  // Whether a whole line is there.
+  // Returns true if a complete, non-empty line is buffered.
   bool HasLine();
-  // The next whole line without its end; nothing if none is there. Empty lines are skipped.
+  // Removes and returns the next complete line without its newline, or returns nothing if there is none.
+  // Empty lines are skipped.
   std::optional<std::string> TakeLine();
-  // What has come of a line that hasn't ended.
+  // Removes and returns all buffered bytes, including an incomplete line.
   std::string TakeRest();
   void Clear();
-  // The line that has begun is longer than allowed: no line comes any more.
+  // Returns true if no complete line is buffered and the incomplete line exceeds `max_line_bytes`. The caller
+  // should then abandon the stream.
   bool too_long() { return !HasLine() && buffered() > max_line_bytes_; }
 
   size_t buffered() const { return bytes_.size() - begin_; }
@@ -28,8 +31,8 @@ class LineBuffer {
  private:
   const size_t max_line_bytes_;
   std::string bytes_;
-  size_t begin_ = 0;    // what is before it was taken
-  size_t scanned_ = 0;  // no line ends between begin_ and here
+  size_t begin_ = 0;    // The bytes before this position have been consumed.
+  size_t scanned_ = 0;  // There is no newline between begin_ and this position.
 };
 
 }  // namespace dohle::k8s

@@ -10,7 +10,7 @@
 namespace dohle::k8s {
 namespace {
 
-TEST(LineBufferTest, FindsLinesWhereverThePiecesEnd) {
+TEST(LineBufferTest, FindsLinesAcrossArbitraryChunks) {
   const uint64_t seed = 20261121;
   SCOPED_TRACE(seed);
   env::Xoshiro random(seed);

@@ -10,13 +10,15 @@ namespace dohle::k8s {
 namespace {
 
 constexpr int kMaxNesting = 64;
-constexpr size_t kMaxMessageBytes = 300;  // nlohmann's message quotes the token it stopped at, however long
+// The error messages of nlohmann::json quote the offending token, which can have any length.
+constexpr size_t kMaxMessageBytes = 300;
 
 Status WrongType(std::string_view field, std::string_view wanted) {
   return MakeStatus(StatusCode::kInvalidArgument, "metadata.{} isn't {}", field, wanted);
 }
 
-// What stands at `key`; null also for JSON's null, which Kubernetes writes for "unset" (creationTimestamp).
+// Returns the value of `key`, or null if it is missing or is JSON null. Kubernetes writes null for some unset
+// fields, such as creationTimestamp.
 const Json* Field(const Json& object, std::string_view key) {
   const auto found = object.find(key);
   return found == object.end() || found->is_null() ? nullptr : &*found;
@@ -95,7 +97,8 @@ std::string_view Value(const StringPairs& pairs, std::string_view key) {
   return found != pairs.end() && found->first == key ? std::string_view(found->second) : std::string_view();
 }
 
-// nlohmann's parser doesn't recurse, but who walks or prints the value does.
+// The parser of nlohmann::json is not recursive, but code that walks or prints a value is. Deep nesting could
+// overflow the stack there.
 bool NestsTooDeep(std::string_view text) {
   int depth = 0;
   bool in_string = false;
@@ -115,7 +118,8 @@ bool NestsTooDeep(std::string_view text) {
   return false;
 }
 
-// absl's parser is more lenient than RFC 3339: spaces, years of any length, "infinite-future".
+// Rejects the forms that Abseil's parser accepts although RFC 3339 does not: surrounding spaces, years of any
+// length, and "infinite-future".
 bool LooksLikeTime(std::string_view text) {
   constexpr std::string_view kForm = "dddd-dd-ddTdd:dd:dd";
   if (text.size() <= kForm.size()) return false;
@@ -229,7 +233,7 @@ StatusOr<Json> ParseJson(std::string_view text) {
   try {
     return Json::parse(text);
   } catch (const Json::exception& e) {
-    // "[json.exception.parse_error.101] parse error at line 1, column 2: ..."
+    // Remove the prefix from a message like "[json.exception.parse_error.101] parse error at line 1, ...".
     std::string_view what = e.what();
     if (const size_t end = what.find("] "); end != std::string_view::npos) what.remove_prefix(end + 2);
     return MakeStatus(StatusCode::kInvalidArgument, "{}", what.substr(0, kMaxMessageBytes));

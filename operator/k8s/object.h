@@ -1,7 +1,8 @@
-// What all Kubernetes objects have: their metadata, as far as the operator looks at it. Pure.
+// Functions for reading and building Kubernetes objects, and the metadata that the operator uses. The
+// functions are pure and may be called on any thread.
 //
-// Objects themselves are Json, as sent and received: the operator writes only the fields it owns (server-side
-// apply) and reads the few it needs.
+// Objects remain Json instead of being converted to structs. The operator writes only the fields that it owns
+// (with server-side apply), and reads only the few fields that it needs.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +18,8 @@
 
 namespace dohle::k8s {
 
-using StringPairs = std::vector<std::pair<std::string, std::string>>;  // sorted by key
+// A map from strings to strings, sorted by key.
+using StringPairs = std::vector<std::pair<std::string, std::string>>;
 
 struct OwnerReference {
   std::string api_version;
@@ -32,42 +34,47 @@ struct ObjectMeta {
   std::string uid;
   std::string resource_version;
   int64_t generation = 0;
-  int64_t creation_time_ms = 0;             // since 1970; 0 = unknown
-  std::optional<int64_t> deletion_time_ms;  // set: it is being deleted
+  int64_t creation_time_ms = 0;             // A Unix time, or 0 if unknown.
+  std::optional<int64_t> deletion_time_ms;  // Set if the object is being deleted.
   StringPairs labels;
   StringPairs annotations;
   std::vector<std::string> finalizers;
   std::vector<OwnerReference> owners;
 
   bool deleting() const { return deletion_time_ms.has_value(); }
-  // "" if there is none.
+  // Return the value for `key`, or an empty string if there is none.
   std::string_view Label(std::string_view key) const;
   std::string_view Annotation(std::string_view key) const;
   bool HasFinalizer(std::string_view finalizer) const;
-  // Whether the owner that is its controller has this uid.
+  // Returns true if the object's controller (the owner with `controller: true`) has the given uid.
   bool ControlledBy(std::string_view owner_uid) const;
 };
 
-// kInvalidArgument if `object` isn't an object with a metadata.name, or a field has another type than
-// Kubernetes gives it. Never throws, whatever the JSON is.
+// Reads the metadata of `object`. Returns kInvalidArgument if metadata.name is missing or a field has the
+// wrong type. It never throws, whatever the input is.
 StatusOr<ObjectMeta> ReadMeta(const Json& object);
 
-// What stands at `path` ("status.podIP"; no arrays), or null if any part of it is missing or isn't an object.
+// Returns the value at a dotted `path` such as "status.podIP", or null if there is none. The path can lead
+// only through objects, not through arrays.
 const Json* Find(const Json& object, std::string_view path);
-// The same with a type: the fallback if it is missing or of another type.
+// Return the value at `path`, or `fallback` if it is missing or has another type.
 std::string FindString(const Json& object, std::string_view path, std::string_view fallback = {});
 int64_t FindInt(const Json& object, std::string_view path, int64_t fallback);
 bool FindBool(const Json& object, std::string_view path, bool fallback);
 
-// RFC 3339 in UTC, as metav1.Time ("2026-11-21T12:00:00Z") and metav1.MicroTime (six digits more).
+// Format milliseconds since the Unix epoch as RFC 3339 in UTC. FormatTime() produces a metav1.Time such as
+// "2026-11-21T12:00:00Z", and FormatMicroTime() produces a metav1.MicroTime with six decimals.
 std::string FormatTime(int64_t ms);
 std::string FormatMicroTime(int64_t ms);
-StatusOr<int64_t> ParseTime(std::string_view text);  // to ms since 1970; either form
+// Parses either format and returns milliseconds since the Unix epoch, or kInvalidArgument.
+StatusOr<int64_t> ParseTime(std::string_view text);
 
-// An object's skeleton: apiVersion, kind, metadata.name and, if namespaced, metadata.namespace.
+// Returns an object that has only apiVersion, kind, metadata.name and, for a namespaced kind,
+// metadata.namespace.
 Json NewObject(const Resource& resource, const ObjectName& name);
 
-// Parses what came from outside. kInvalidArgument with where it went wrong; nesting is bounded (64).
+// Parses untrusted JSON. Returns kInvalidArgument with the position of a syntax error, or if the text is
+// nested more than 64 levels deep.
 StatusOr<Json> ParseJson(std::string_view text);
 
 }  // namespace dohle::k8s

@@ -1,4 +1,5 @@
-// Any bytes as an object from outside: no crash, and what was read is read again from what is printed.
+// Parses arbitrary bytes as a Kubernetes object. Checks that nothing crashes, and that the metadata is
+// unchanged after the object is printed and parsed again.
 #include <nlohmann/json.hpp>
 #include <string_view>
 

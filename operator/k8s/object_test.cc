@@ -16,7 +16,7 @@ Json Parsed(std::string_view text) {
   return json.ok() ? *json : Json();
 }
 
-TEST(ReadMetaTest, ReadsWhatTheOperatorLooksAt) {
+TEST(ReadMetaTest, ReadsAllSupportedFields) {
   const Json object = Parsed(R"({"metadata": {
     "name": "a", "namespace": "n", "uid": "u1", "resourceVersion": "17", "generation": 3,
     "creationTimestamp": "2026-11-21T12:00:00Z", "deletionTimestamp": "2026-11-21T12:00:01Z",
@@ -43,7 +43,7 @@ TEST(ReadMetaTest, ReadsWhatTheOperatorLooksAt) {
   EXPECT_TRUE(meta->ControlledBy("o2"));
 }
 
-TEST(ReadMetaTest, TakesNullForUnset) {
+TEST(ReadMetaTest, TreatsNullAsUnset) {
   const StatusOr<ObjectMeta> meta = ReadMeta(Parsed(
       R"({"metadata": {"name": "a", "creationTimestamp": null, "labels": null, "finalizers": null}})"));
   ASSERT_TRUE(meta.ok()) << meta.status();
@@ -52,7 +52,7 @@ TEST(ReadMetaTest, TakesNullForUnset) {
   EXPECT_EQ(meta->name.ns, "");
 }
 
-TEST(ReadMetaTest, RefusesOtherTypesAndNamesTheField) {
+TEST(ReadMetaTest, RejectsWrongTypesAndNamesTheField) {
   const std::pair<const char*, const char*> cases[] = {
       {R"([])", "without metadata"},
       {R"({"metadata": 1})", "without metadata"},
@@ -118,14 +118,14 @@ TEST(TimeTest, FormatsAndParses) {
   }
 }
 
-TEST(NewObjectTest, HasANamespaceOnlyIfItsKindHas) {
+TEST(NewObjectTest, SetsNamespaceOnlyForNamespacedKinds) {
   EXPECT_EQ(NewObject(kTopics, {"n", "t"}), Parsed(R"({"apiVersion": "dohle.dev/v1alpha1", "kind": "Topic",
                                                        "metadata": {"name": "t", "namespace": "n"}})"));
   EXPECT_EQ(NewObject(kNodes, {"", "x"}),
             Parsed(R"({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "x"}})"));
 }
 
-TEST(ParseJsonTest, SaysWhereItWentWrong) {
+TEST(ParseJsonTest, ReportsErrorPosition) {
   const StatusOr<Json> json = ParseJson("{\"a\": 1,\n \"b\": nul}");
   EXPECT_EQ(json.status().code(), StatusCode::kInvalidArgument);
   EXPECT_THAT(std::string(Message(json.status())), HasSubstr("line 2, column 10"));

@@ -3,7 +3,8 @@
 namespace dohle::k8s {
 namespace {
 
-constexpr size_t kMaxNameBytes = 253;  // DNS subdomain names, what nearly all kinds are limited to
+// The length limit of a DNS subdomain, which applies to the names of almost all kinds.
+constexpr size_t kMaxNameBytes = 253;
 
 std::string Encode(std::string_view text) {
   std::string out;
@@ -19,7 +20,7 @@ std::string Encode(std::string_view text) {
   return out;
 }
 
-// As the API server's own check of path segments.
+// Applies the API server's rules for path segments.
 bool IsPathSegment(std::string_view name) {
   return !name.empty() && name.size() <= kMaxNameBytes && name != "." && name != ".." &&
          name.find_first_of("/%") == std::string_view::npos;

@@ -1,4 +1,5 @@
-// The paths and queries of the API: https://kubernetes.io/docs/reference/using-api/api-concepts/ Pure.
+// Builds the URL paths and queries of the Kubernetes API. The functions are pure. See
+// https://kubernetes.io/docs/reference/using-api/api-concepts/
 #pragma once
 
 #include <string>
@@ -12,13 +13,15 @@ namespace dohle::k8s {
 
 using Query = std::vector<std::pair<std::string, std::string>>;
 
-// "/api/v1/namespaces/NS/pods", or without the namespace's part if `ns` is "".
+// Returns a path such as "/api/v1/namespaces/NS/pods", or "/api/v1/pods" if `ns` is empty.
 std::string CollectionPath(const Resource& resource, const std::string& ns);
-// ".../NAME" and ".../NAME/status". kInvalidArgument for a name that isn't one, or if the namespace is
-// missing or one too many: a delete with no name would be one of the whole collection.
+// Returns a path such as ".../NAME" or ".../NAME/status". Returns kInvalidArgument if the name is not a valid
+// path segment, or if the namespace is missing for a namespaced kind or present for a cluster-scoped kind.
+// The check matters, because a DELETE with an empty name would delete the whole collection.
 StatusOr<std::string> ObjectPath(const Resource& resource, const ObjectName& name,
                                  Subresource subresource = Subresource::kNone);
-// "?a=b&c=d", percent-encoded, without the pairs whose value is ""; "" if none is left.
+// Returns a query such as "?a=b&c=d" with percent-encoded values. Pairs with an empty value are omitted. The
+// result is empty if no pair remains.
 std::string QueryString(const Query& query);
 
 }  // namespace dohle::k8s

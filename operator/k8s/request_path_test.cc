@@ -16,7 +16,7 @@ TEST(RequestPathTest, KnowsGroupsNamespacesAndSubresources) {
             "/apis/dohle.dev/v1alpha1/namespaces/n/clusters/a%20b%3F%23%C3%A4");
 }
 
-TEST(RequestPathTest, RefusesWhatIsNoName) {
+TEST(RequestPathTest, RejectsInvalidNames) {
   for (const std::string& name : {std::string(), std::string("."), std::string(".."), std::string("a/b"),
                                   std::string("a%2f"), std::string(254, 'a')}) {
     EXPECT_EQ(ObjectPath(kPods, {"n", name}).status().code(), StatusCode::kInvalidArgument) << name;

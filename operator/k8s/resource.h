@@ -1,4 +1,4 @@
-// How the API server addresses a kind of object, and one object of a kind. Pure.
+// Identifies the kinds and the objects of the Kubernetes API.
 #pragma once
 
 #include <compare>
@@ -8,15 +8,16 @@
 
 namespace dohle::k8s {
 
-// One kind at one version. All of them are constants below; compared by address of no meaning, by value only.
+// One kind at one API version. The constants below list all kinds that the operator uses. Compare them by
+// value, never by address.
 struct Resource {
-  std::string_view group;  // "" = the core group
+  std::string_view group;  // Empty for the core group.
   std::string_view version;
-  std::string_view kind;    // "Pod"
-  std::string_view plural;  // "pods", as in paths
+  std::string_view kind;    // For example "Pod".
+  std::string_view plural;  // The name in URL paths, for example "pods".
   bool namespaced = true;
 
-  // "v1", "dohle.dev/v1alpha1": the apiVersion of its objects.
+  // Returns the apiVersion of the objects, such as "v1" or "dohle.dev/v1alpha1".
   std::string ApiVersion() const {
     return group.empty() ? std::string(version) : std::string(group) + "/" + std::string(version);
   }
@@ -41,7 +42,7 @@ inline constexpr Resource kEvents{"events.k8s.io", "v1", "Event", "events"};
 inline constexpr Resource kCustomResourceDefinitions{"apiextensions.k8s.io", "v1", "CustomResourceDefinition",
                                                      "customresourcedefinitions", false};
 
-// Which object of a kind. `ns` is empty for kinds that aren't namespaced.
+// Identifies one object of a kind. `ns` is empty for cluster-scoped kinds.
 struct ObjectName {
   std::string ns;
   std::string name;
@@ -51,7 +52,7 @@ struct ObjectName {
     return H::combine(std::move(h), std::string(n.ns), std::string(n.name));
   }
 };
-// "ns/name", or "name".
+// Returns "ns/name", or "name" for a cluster-scoped object.
 inline std::string ToString(const ObjectName& name) {
   return name.ns.empty() ? name.name : name.ns + "/" + name.name;
 }

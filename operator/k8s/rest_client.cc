@@ -19,13 +19,13 @@ namespace {
 
 constexpr char kJson[] = "application/json";
 constexpr char kMergePatch[] = "application/merge-patch+json";
-constexpr char kApplyPatch[] = "application/apply-patch+yaml";  // JSON is YAML
+constexpr char kApplyPatch[] = "application/apply-patch+yaml";  // JSON is valid YAML.
 
 Status Stopped() { return MakeStatus(StatusCode::kCancelled, "the client was closed"); }
 
 }  // namespace
 
-// One HTTP request. `invalid`: it can't be made.
+// One HTTP request. If `invalid` is not OK, the request cannot be sent and fails with that error.
 struct RestClient::Request {
   HttpRequest http;
   size_t max_answer_bytes = kMaxObjectBytes;
@@ -38,8 +38,8 @@ struct RestClient::Request {
     request.http.method = std::move(method);
     if (path.ok()) request.http.path = *path + QueryString(query);
     request.http.content_type = std::move(content_type);
-    // Strings that aren't UTF-8 come from our own mistakes; the server's refusal is clearer than an
-    // exception.
+    // Invalid UTF-8 can only result from a bug in the operator. WriteJson() replaces it, because an error
+    // from the server is easier to understand than an exception.
     if (!request.http.content_type.empty()) request.http.body = WriteJson(body);
     return request;
   }
@@ -54,17 +54,18 @@ struct RestClient::Parts {
     if (!access.ca_file.empty()) authority.emplace(access.ca_file, access.ca, env.file_system, env.clock);
   }
 
-  // Every request passes here, and ...
+  // Adds the current bearer token. Every request passes through this function before it is sent.
   StatusOr<HttpRequest> Authorized(HttpRequest request) {
     if (calls == nullptr) return Stopped();
     FollowAuthority();
     DOHLE_ASSIGN_OR_RETURN(request.bearer_token, tokens.Token());
     return request;
   }
-  // ... how it ended.
+  // Inspects the result of a request and returns it. After errors that stale credentials can cause, the next
+  // request reads the credential files again.
   Status Looked(Status status) {
     if (status.code() == StatusCode::kUnauthenticated) tokens.Refused();
-    // The server may have a certificate of another authority by now.
+    // The TLS handshake may have failed because the cluster's CA was rotated.
     if (status.code() == StatusCode::kUnavailable && authority) authority->Refused();
     return status;
   }
@@ -84,13 +85,14 @@ struct RestClient::Parts {
   TokenSource tokens;
   std::optional<RotatingFile> authority;
   std::string trusted;
-  std::unique_ptr<HttpChannel> calls;  // null once stopped
+  std::unique_ptr<HttpChannel> calls;  // Null after the client has been destroyed.
   std::unique_ptr<HttpChannel> watches;
   absl::flat_hash_set<Call*> under_way;
   std::vector<std::weak_ptr<WatchStream>> streams;
 };
 
-// One request on its way. Owned by the coroutine that waits for it, so it breaks off where that is destroyed.
+// One request in progress. The coroutine that waits for the response owns it, so destroying the coroutine
+// cancels the request.
 class RestClient::Call : public HttpObserver {
  public:
   struct Answer {
@@ -142,7 +144,7 @@ class RestClient::Call : public HttpObserver {
 
 namespace {
 
-// What the answer says: the object, or why there is none.
+// Returns the object in a successful response, or the error that the response represents.
 StatusOr<Json> Understood(const HttpHead& head, std::string body) {
   StatusOr<Json> json = ParseJson(body);
   if (head.code >= 200 && head.code < 300) {
@@ -154,7 +156,7 @@ StatusOr<Json> Understood(const HttpHead& head, std::string body) {
   return WithRetryAfter(std::move(status), *head.retry_after);
 }
 
-// Where the object is to be found that `object` describes.
+// Returns the URL path of `object`.
 StatusOr<std::string> PathOf(const Resource& resource, const Json& object, Subresource subresource) {
   return ObjectPath(resource, {FindString(object, "metadata.namespace"), FindString(object, "metadata.name")},
                     subresource);
@@ -168,12 +170,12 @@ StatusOr<ListPage> PageOf(const Resource& resource, Json answer) {
   ListPage page;
   page.resource_version = FindString(answer, "metadata.resourceVersion");
   page.continue_token = FindString(answer, "metadata.continue");
-  if (items->is_null()) return page;  // Go's empty list
+  if (items->is_null()) return page;  // Go encodes a nil slice as null.
   page.items = std::move(answer["items"].get_ref<Json::array_t&>());
   for (Json& item : page.items) {
     if (!item.is_object())
       return MakeStatus(StatusCode::kUnavailable, "a broken answer: a list of no objects");
-    // Lists of the built-in kinds come without them.
+    // The server omits these fields from the items in lists of built-in kinds.
     item["apiVersion"] = resource.ApiVersion();
     item["kind"] = resource.kind;
   }
@@ -199,7 +201,8 @@ StatusOr<std::unique_ptr<RestClient>> RestClient::Open(const ServerAccess& acces
   http.user_agent = "dohle-operator/" + options.version;
   http.idle_timeout = options.request_timeout;
   DOHLE_ASSIGN_OR_RETURN(parts->calls, OpenHttpChannel(access, http, *env.executors[0]));
-  // Longer than the longest watch: a server that went away without a word is noticed in the end.
+  // This timeout exceeds the longest watch, so it fires only if the server has disappeared without closing
+  // the connection.
   http.idle_timeout = options.watch_duration * 1.2 + options.request_timeout;
   DOHLE_ASSIGN_OR_RETURN(parts->watches, OpenHttpChannel(access, http, *env.executors[0]));
   return std::unique_ptr<RestClient>(new RestClient(std::move(parts)));

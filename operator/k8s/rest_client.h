@@ -1,5 +1,5 @@
-// k8s::Client over HTTPS: a real API server. What it needs of HTTP is in rest_client_http.h. A token and a
-// cluster authority that come from files are followed as these change.
+// A k8s::Client that connects to a real API server over HTTPS, using rest_client_http.h. If the token or the
+// CA certificates come from files, the client picks up changes to these files.
 #pragma once
 
 #include <memory>
@@ -11,18 +11,22 @@
 
 namespace dohle::k8s {
 
-// The thread of `env.executors[0]`, or, once that has stopped, any. Destroying it breaks off what is under
-// way: whoever waits gets kCancelled.
+// The client must be used on the thread of `env.executors[0]`. After that executor has stopped, any thread
+// may destroy the client. Destruction cancels all requests and watches in progress, whose callers get
+// kCancelled.
 class RestClient : public Client {
  public:
   struct Options {
-    std::string version;                                 // ours, for the User-Agent
-    absl::Duration request_timeout = absl::Seconds(30);  // the whole exchange; for a watch until it stands
-    // How long the server is asked to keep a watch, but for up to a tenth more, so that not all end at once.
+    std::string version;  // The operator's version, for the User-Agent header.
+    // The time limit for a whole request. For a watch, it applies only until the watch is established.
+    absl::Duration request_timeout = absl::Seconds(30);
+    // The time for which the server should keep a watch open. The client adds up to 10% of jitter, so that
+    // the watches do not all end at the same time.
     absl::Duration watch_duration = absl::Seconds(290);
   };
 
-  // Connects to nothing yet. kInvalidArgument: `access` is of no use. `env` outlives the client.
+  // Creates a client without connecting. Returns kInvalidArgument if the URL, a certificate or the key in
+  // `access` is invalid. `env` must outlive the client.
   static StatusOr<std::unique_ptr<RestClient>> Open(const ServerAccess& access, Options options,
                                                     env::Env& env);
   ~RestClient() override;
@@ -43,7 +47,7 @@ class RestClient : public Client {
   struct Request;
 
   explicit RestClient(std::shared_ptr<Parts> parts);
-  // Coroutines that outlive the client: they hold what they need.
+  // These coroutines are static and share ownership of `parts`, because they may outlive the client.
   static env::Task<StatusOr<Json>> Perform(std::shared_ptr<Parts> parts, Request request);
   static env::Task<StatusOr<ListPage>> ReadPage(std::shared_ptr<Parts> parts, Resource resource,
                                                 ListOptions options);

@@ -16,11 +16,11 @@ namespace http = web::http;
 namespace ssl = boost::asio::ssl;
 namespace streams = Concurrency::streams;
 
-constexpr size_t kThreads = 2;  // one would do: they only move bytes
+constexpr size_t kThreads = 2;  // One thread would be enough, because they only move bytes.
 constexpr int64_t kMaxRetryAfterS = 3600;
 
-// The way from cpprestsdk's threads to the executor. The lock keeps the executor from going away, after
-// Close, under a thread that is handing over.
+// Posts work from cpprestsdk's threads to the executor. The executor may be destroyed after Close(), so the
+// mutex ensures that no thread is still posting when Close() returns.
 class Bridge {
  public:
   explicit Bridge(env::Executor& executor) : executor_(&executor) {}
@@ -38,12 +38,13 @@ class Bridge {
   env::Executor* executor_;
 };
 
-// Where to an exchange reports. The observer is looked up on the executor only: there it lives and dies.
+// Forwards the callbacks of one request to its observer. The weak pointer is locked only on the executor, so
+// that the observer is never destroyed on another thread.
 struct Report {
   std::shared_ptr<Bridge> bridge;
   std::weak_ptr<HttpObserver> observer;
-  std::string what;             // "GET /api/v1/pods", for messages
-  std::shared_ptr<bool> ended;  // the executor's
+  std::string what;             // The request for error messages, such as "GET /api/v1/pods".
+  std::shared_ptr<bool> ended;  // Accessed only on the executor.
 
   void Head(HttpHead head) const {
     bridge->Post([observer = observer, head] {
@@ -56,7 +57,7 @@ struct Report {
       if (const auto to = observer.lock()) to->OnEnd(std::move(status));
     });
   }
-  // Done once the observer has taken them; cancelled if it never does.
+  // Returns a task that completes when the observer has consumed `bytes`, or is cancelled if it drops them.
   pplx::task<size_t> Bytes(std::string bytes) const {
     const size_t size = bytes.size();
     pplx::task_completion_event<size_t> event;
@@ -67,7 +68,8 @@ struct Report {
   }
 };
 
-// A response stream that keeps nothing: cpprestsdk's own grows without bound, this one makes it wait.
+// A response stream without a buffer. The default stream of cpprestsdk grows without bound, whereas this one
+// makes cpprestsdk wait for the observer.
 class BodySink : public streams::details::streambuf_state_manager<uint8_t> {
  public:
   explicit BodySink(std::shared_ptr<const Report> report)
@@ -124,7 +126,7 @@ HttpHead HeadOf(const http::http_response& response) {
   return head;
 }
 
-// The exception that is being handled.
+// Converts the exception that is currently being handled to a Status.
 Status CurrentFailure(const std::string& what) {
   try {
     throw;
@@ -139,7 +141,8 @@ Status CurrentFailure(const std::string& what) {
   }
 }
 
-// Once more only what an authority of the cluster says counts: cpprestsdk has put the machine's there before.
+// Configures the TLS context. cpprestsdk has already loaded the system's CA certificates into it, so the
+// context is recreated if only the cluster's CA should be trusted.
 void ConfigureTls(const ServerAccess& access, ssl::context* context) {
   if (!access.ca.empty()) {
     *context = ssl::context(ssl::context::tls_client);
@@ -176,7 +179,7 @@ class Exchange : public HttpExchange {
  public:
   Exchange(pplx::cancellation_token_source cancel, std::shared_ptr<const bool> ended)
       : cancel_(std::move(cancel)), ended_(std::move(ended)) {}
-  // Cancelling closes the connection, also at the very end, when it might have been kept.
+  // Do not cancel a completed request, because that would close a connection that could be reused.
   ~Exchange() override {
     if (!*ended_) cancel_.cancel();
   }
@@ -199,7 +202,7 @@ class Channel : public HttpChannel {
     auto access = std::make_shared<ServerAccess>(*access_);
     access->ca = ca;
     DOHLE_RETURN_IF_ERROR(CheckTls(*access));
-    // Exchanges hold what they need of the earlier one.
+    // Requests in progress keep the state of the previous client alive.
     client_ = Connect(access);
     access_ = std::move(access);
     return OkStatus();
@@ -232,7 +235,7 @@ class Channel : public HttpChannel {
     if (!request.bearer_token.empty()) {
       message.headers().add(http::header_names::authorization, "Bearer " + request.bearer_token);
     }
-    // cpprestsdk takes the name to verify from here.
+    // cpprestsdk verifies the certificate against the name in the Host header.
     if (!access_->tls_server_name.empty()) {
       message.headers().add(http::header_names::host, access_->tls_server_name);
     }
@@ -242,7 +245,7 @@ class Channel : public HttpChannel {
     return message;
   }
 
-  // Every failed task's exception must be looked at: cpprestsdk ends the program otherwise.
+  // The exception of every failed task must be retrieved, or cpprestsdk terminates the process.
   static void OnAnswer(const std::shared_ptr<const Report>& report,
                        const pplx::task<http::http_response>& answered) {
     try {
@@ -272,7 +275,7 @@ void StartThreads() {
     try {
       crossplat::threadpool::initialize_with_threads(kThreads);
     } catch (const std::exception&) {
-      return false;  // somebody else in this process has started them
+      return false;  // Other code in this process has already started the thread pool.
     }
     return true;
   }();

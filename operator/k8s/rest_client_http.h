@@ -1,6 +1,6 @@
-// HTTP to one server, with the answers' bodies piece by piece: all that rest_client.h needs of cpprestsdk,
-// and the only place that knows it. cpprestsdk works on threads of its own; here everything is called, and
-// calls back, on the executor's thread.
+// An HTTP client for one server that delivers response bodies incrementally. This is the only adapter for
+// cpprestsdk. Although cpprestsdk runs its own threads, all methods here must be called on the executor's
+// thread, and all callbacks run there.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ namespace dohle::k8s {
 
 struct HttpRequest {
   std::string method = "GET";
-  std::string path;  // with the query, below the server's own path
+  std::string path;  // The path and the query, relative to the server's URL.
   std::string content_type;
   std::string body;
   std::string bearer_token;
@@ -30,21 +30,22 @@ struct HttpHead {
   std::optional<absl::Duration> retry_after;
 };
 
-// What hears of one exchange of a request for an answer. It may go away at any time; nothing is called then.
+// Receives the response to one request. The observer may be destroyed at any time, and the remaining
+// callbacks are then skipped.
 class HttpObserver {
  public:
   virtual ~HttpObserver() = default;
-  // Once, if at all; also after the first OnBytes.
+  // Receives the status line and the headers. It is called at most once, possibly after the first OnBytes().
   virtual void OnHead(const HttpHead& head) = 0;
-  // A piece of the body. The next one is read once `taken` was called; the exchange breaks off if it is
-  // destroyed uncalled.
+  // Receives a piece of the body. The next piece is not read until the observer calls `taken`. Destroying
+  // `taken` without calling it aborts the request.
   virtual void OnBytes(std::string bytes, absl::AnyInvocable<void()> taken) = 0;
-  // The last call. OK: the body was whole. kDeadlineExceeded: nothing came for idle_timeout; kUnavailable:
-  // everything else.
+  // Is the last callback. `status` is OK if the body was complete, kDeadlineExceeded if the connection was
+  // idle for Options::idle_timeout, and kUnavailable for all other errors.
   virtual void OnEnd(Status status) = 0;
 };
 
-// Breaks the exchange off when destroyed; its observer hears no more.
+// A handle for a request in progress. Destroying it cancels the request.
 class HttpExchange {
  public:
   virtual ~HttpExchange() = default;
@@ -54,21 +55,22 @@ class HttpChannel {
  public:
   struct Options {
     std::string user_agent;
-    absl::Duration idle_timeout = absl::Seconds(30);  // no byte came or could be sent for so long
+    // A request fails if no byte can be sent or received for this long.
+    absl::Duration idle_timeout = absl::Seconds(30);
   };
 
-  // Afterwards no observer is called any more, nor is the executor used.
+  // After destruction, the channel posts no more callbacks to the executor.
   virtual ~HttpChannel() = default;
-  // Connections are kept for the next request. A request that met a kept connection's end, before any answer,
-  // is sent once more by cpprestsdk, whatever its method.
+  // Sends `request` and reports the response to `observer`. Connections are reused. If a reused connection
+  // closes before any response arrives, cpprestsdk sends the request again, even if it is not idempotent.
   virtual std::unique_ptr<HttpExchange> Start(HttpRequest request, std::weak_ptr<HttpObserver> observer) = 0;
-  // From now on requests go over new connections, to a server that `ca` (PEM) vouches for; exchanges that are
-  // under way go on. kInvalidArgument: `ca` is of no use, and nothing changes.
+  // Replaces the trusted CA certificates with `ca` (PEM). Later requests use new connections, and requests in
+  // progress continue. Returns kInvalidArgument and changes nothing if `ca` is invalid.
   virtual Status Trust(const std::string& ca) = 0;
 };
 
-// kInvalidArgument if the URL, the certificates or the key are of no use. `executor` outlives the channel.
-// The first call in a process fixes the number of cpprestsdk's threads.
+// Creates a channel without connecting. Returns kInvalidArgument if the URL, a certificate or the key is
+// invalid. `executor` must outlive the channel. The first call in a process starts cpprestsdk's thread pool.
 StatusOr<std::unique_ptr<HttpChannel>> OpenHttpChannel(const ServerAccess& access,
                                                        HttpChannel::Options options, env::Executor& executor);
 

@@ -93,10 +93,10 @@ env::Task<void> Writes(RestClientFixture* t) {
   EXPECT_EQ(options["preconditions"]["uid"], "u");
   EXPECT_EQ(options["gracePeriodSeconds"], 5);
   EXPECT_EQ(options["propagationPolicy"], "Background");
-  // A connection is free again a little after its answer.
+  // A connection returns to the pool shortly after its response, so not every request can reuse it.
   EXPECT_LT(t->server->connections(), 6) << "one after the other, they share connections";
 }
-TEST_F(RestClientTest, WritesAsTheApiWantsIt) { Run(Writes(this)); }
+TEST_F(RestClientTest, SendsCorrectWriteRequests) { Run(Writes(this)); }
 
 env::Task<void> Refusals(RestClientFixture* t) {
   const struct {
@@ -127,7 +127,7 @@ env::Task<void> Refusals(RestClientFixture* t) {
   EXPECT_EQ(busy.code(), StatusCode::kResourceExhausted);
   EXPECT_EQ(RetryAfter(busy), absl::Seconds(3));
 }
-TEST_F(RestClientTest, SaysWhyItWasRefused) { Run(Refusals(this)); }
+TEST_F(RestClientTest, MapsErrorResponsesToStatusCodes) { Run(Refusals(this)); }
 
 env::Task<void> BadNames(RestClientFixture* t) {
   auto client = t->Connect();
@@ -155,11 +155,11 @@ env::Task<void> HalfAnswer(RestClientFixture* t) {
   EXPECT_EQ((co_await GetP(client.get())).code(), StatusCode::kUnavailable);
   t->server->Answer(Script{Step{ChunkedHead() + "zz\r\n", nullptr, false}});
   EXPECT_EQ((co_await GetP(client.get())).code(), StatusCode::kUnavailable);
-  // And it goes on as if nothing had been.
+  // The client still works after these failures.
   t->server->Answer(whole);
   EXPECT_TRUE((co_await GetP(client.get())).ok());
 }
-TEST_F(RestClientTest, SurvivesBrokenAnswers) { Run(HalfAnswer(this)); }
+TEST_F(RestClientTest, SurvivesMalformedResponses) { Run(HalfAnswer(this)); }
 
 env::Task<void> Unreachable(RestClientFixture* t) {
   auto client = t->Connect();
@@ -168,7 +168,7 @@ env::Task<void> Unreachable(RestClientFixture* t) {
   EXPECT_EQ(status.code(), StatusCode::kUnavailable);
   EXPECT_THAT(Text(status), HasSubstr("GET /api/v1/namespaces/n/pods/p: Failed to connect"));
 }
-TEST_F(RestClientTest, SaysThatNobodyIsThere) { Run(Unreachable(this)); }
+TEST_F(RestClientTest, ReportsConnectionFailure) { Run(Unreachable(this)); }
 
 env::Task<void> Stalls(RestClientFixture* t) {
   auto client = t->Connect(absl::Milliseconds(50));
@@ -235,12 +235,12 @@ env::Task<void> TooLarge(RestClientFixture* t) {
   t->server->Answer(std::move(endless));
   const Status chunked = co_await GetP(client.get());
   EXPECT_THAT(Text(chunked), HasSubstr("more than 4194304 bytes"));
-  // As large as allowed.
+  // A response of exactly the maximum size is accepted.
   const std::string padding(kMaxObjectBytes - 2, ' ');
   t->server->Answer(Whole(200, "{" + padding + "}"));
   EXPECT_TRUE((co_await GetP(client.get())).ok());
 }
-TEST_F(RestClientTest, BoundsAnswers) { Run(TooLarge(this)); }
+TEST_F(RestClientTest, LimitsResponseSize) { Run(TooLarge(this)); }
 
 env::Task<void> Restart(RestClientFixture* t) {
   auto client = t->Connect();
@@ -253,7 +253,7 @@ env::Task<void> Restart(RestClientFixture* t) {
   const Json object = {{"metadata", {{"name", "a"}, {"namespace", "n"}}}};
   StatusOr<Json> created = co_await client->Create(kPods, object);
   if (!created.ok()) {
-    // The kept connection's end may be noticed while writing.
+    // The client may notice only while writing that the pooled connection was closed.
     EXPECT_EQ(created.status().code(), StatusCode::kUnavailable) << created.status();
     created = co_await client->Create(kPods, object);
   }
@@ -289,7 +289,7 @@ env::Task<void> InParallel(RestClientFixture* t) {
   }
   EXPECT_LE(t->server->connections(), connections + 1) << "they were kept";
 }
-TEST_F(RestClientTest, AsksInParallelAndKeepsConnections) { Run(InParallel(this)); }
+TEST_F(RestClientTest, SendsInParallelAndReusesConnections) { Run(InParallel(this)); }
 
 env::Task<void> DestroyedWhileWaiting(RestClientFixture* t) {
   constexpr int kRequests = 5;
@@ -303,21 +303,21 @@ env::Task<void> DestroyedWhileWaiting(RestClientFixture* t) {
   co_await all->WaitForever();
   for (const Status& status : results) EXPECT_EQ(status.code(), StatusCode::kCancelled) << status;
 }
-TEST_F(RestClientTest, EndsWhatIsUnderWayWithItself) {
+TEST_F(RestClientTest, DestructionCancelsPendingRequests) {
   for (int i = 0; i < 20; ++i) Run(DestroyedWhileWaiting(this));
 }
 
-TEST_F(RestClientTest, MayOutliveItsExecutorsWork) {
+TEST_F(RestClientTest, CanBeDestroyedAfterExecutorStops) {
   std::unique_ptr<RestClient> client;
   Status result;
   int left = 2;
   env::Spawn(*env->executors[0], CountDown((client = Connect()).get(), &result, &left, nullptr));
-  StopEnv();  // where the request waits, its coroutine is destroyed
+  StopEnv();  // This destroys the coroutine that waits for the response.
   client.reset();
   EXPECT_EQ(left, 2);
 }
 
-TEST_F(RestClientTest, RefusesUselessAccess) {
+TEST_F(RestClientTest, RejectsInvalidServerAccess) {
   ServerAccess access;
   access.server = "https://127.0.0.1:1";
   access.client_certificate = "no PEM";
@@ -336,7 +336,7 @@ env::Task<void> TokenFile(RestClientFixture* t) {
   EXPECT_EQ((co_await GetP(client->get())).code(), StatusCode::kUnauthenticated);
   EXPECT_TRUE(t->server->seen().empty());
 }
-TEST_F(RestClientTest, AsksNothingWithoutItsToken) { Run(TokenFile(this)); }
+TEST_F(RestClientTest, SendsNoRequestIfTokenFileIsMissing) { Run(TokenFile(this)); }
 
 }  // namespace
 }  // namespace dohle::k8s

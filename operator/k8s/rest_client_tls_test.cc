@@ -1,4 +1,5 @@
-// Who is trusted, with certificates made by the openssl command and a server in Python.
+// Tests TLS verification and client certificates. The openssl command creates the certificates, and the
+// server is written in Python.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -27,7 +28,7 @@ std::string Content(const std::string& path) {
   return out.str();
 }
 
-// The server's process; ends with this.
+// Runs the server in a child process for the lifetime of this object.
 class TlsServer {
  public:
   TlsServer(const std::string& folder, const std::string& certificate, const std::string& client_ca) {
@@ -51,8 +52,8 @@ class TlsServer {
 
 class RestClientTlsTest : public ::testing::Test {
  protected:
-  // One authority, "ca", with certificates "server" (127.0.0.1 and kubernetes.default.svc) and "me"; another,
-  // "other", that nobody knows.
+  // Creates the CA "ca", which signs the certificates "server" (for 127.0.0.1 and kubernetes.default.svc),
+  // "elsewhere" and the client certificate "me". Also creates the CA "other", which signs nothing.
   static void SetUpTestSuite() {
     folder_ = ::testing::TempDir() + "dohle-tls-XXXXXX";
     ASSERT_NE(mkdtemp(folder_.data()), nullptr);
@@ -97,7 +98,7 @@ class RestClientTlsTest : public ::testing::Test {
     ObjectName name{"", "x"};
     co_return co_await (*client)->Get(kNodes, std::move(name));
   }
-  // As whom the server sees the client; or why it doesn't.
+  // Returns the client's name as the server sees it, or the error if the request fails.
   std::string Seen(const ServerAccess& access) {
     const StatusOr<Json> answer = env::RunAndWait(*posix_.env().executors[0], Ask(&posix_.env(), &access));
     return answer.ok() ? FindString(*answer, "metadata.name") : answer.status().ToString();
@@ -123,7 +124,7 @@ TEST_F(RestClientTlsTest, VerifiesTheServer) {
   EXPECT_EQ(Seen(access), "nobody");
 }
 
-// A sanitizer keeps what was freed.
+// AddressSanitizer holds on to freed memory, which distorts the measurement.
 #if defined(__SANITIZE_ADDRESS__)
 constexpr bool kSanitized = true;
 #elif defined(__has_feature)
@@ -139,8 +140,9 @@ size_t ResidentBytes() {
   return resident_pages * static_cast<size_t>(sysconf(_SC_PAGESIZE));
 }
 
-// What the leak sanitizer is told to pass over in libcrypto must not add up: each handshake is of a client of
-// its own, as after each loss of the API server. DOHLE_TLS_HANDSHAKES=2000 for a figure worth writing down.
+// The leak sanitizer's suppressions hide leaks in libcrypto, so this test checks that they do not accumulate.
+// Each handshake uses a new client, as if the connection to the API server had been lost. Set
+// DOHLE_TLS_HANDSHAKES=2000 for a precise measurement.
 TEST_F(RestClientTlsTest, HandshakesKeepLittleMemory) {
   if (kSanitized) GTEST_SKIP() << "the sanitizer's own memory grows";
   const TlsServer server(folder_, "server", "");
@@ -157,7 +159,7 @@ TEST_F(RestClientTlsTest, HandshakesKeepLittleMemory) {
   EXPECT_LE(grown, (size_t{2} << 20) + handshakes * 1024);
 }
 
-// The cluster's authority is replaced, and the kubelet writes the new one where the old one was.
+// Simulates a rotation of the cluster's CA, in which the kubelet overwrites the CA file.
 env::Task<void> RotateAuthority(env::Env* env, ServerAccess access, std::string second, std::string third,
                                 bool* done) {
   auto client = RestClient::Open(access, {}, *env);
@@ -168,7 +170,7 @@ env::Task<void> RotateAuthority(env::Env* env, ServerAccess access, std::string 
   EXPECT_TRUE(env->file_system.WriteWhole(access.ca_file, second).ok());
   const StatusOr<Json> seen = co_await (*client)->Get(kNodes, name);
   EXPECT_TRUE(seen.ok()) << seen.status();
-  // What is under way when the next one comes goes on.
+  // A watch that is open during the next rotation must continue.
   const WatchOptions from;
   const auto watch = co_await (*client)->StartWatch(kNodes, from);
   EXPECT_TRUE(watch.ok()) << watch.status();
@@ -184,7 +186,7 @@ env::Task<void> RotateAuthority(env::Env* env, ServerAccess access, std::string 
   *done = true;
 }
 
-TEST_F(RestClientTlsTest, FollowsTheClustersAuthority) {
+TEST_F(RestClientTlsTest, PicksUpRotatedCa) {
   const TlsServer server(folder_, "server", "");
   ServerAccess access;
   access.server = server.url("127.0.0.1");

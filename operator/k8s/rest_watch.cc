@@ -8,9 +8,9 @@
 namespace dohle::k8s {
 namespace {
 
-// What may lie here untaken before the server is made to wait.
+// Reading from the server pauses when this many bytes wait to be consumed.
 constexpr size_t kReadAheadBytes = 1 << 20;
-// A line is one object and what is around it.
+// A line contains one object and the event that wraps it.
 constexpr size_t kMaxLineBytes = kMaxObjectBytes + 1024;
 
 std::optional<WatchEvent::Type> TypeOf(std::string_view text) {
@@ -70,7 +70,7 @@ void WatchStream::OnEnd(Status status) {
 }
 
 void WatchStream::ReadOn() {
-  // A line that has only begun needs its rest, however long it is already.
+  // Keep reading if there is no complete line, because the consumer could not make progress otherwise.
   if (!taken_ || (lines_.buffered() > kReadAheadBytes && lines_.HasLine())) return;
   std::exchange(taken_, nullptr)();
 }

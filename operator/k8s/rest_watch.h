@@ -1,4 +1,5 @@
-// A watch over HTTP: lines of JSON that come for as long as the answer lasts. The executor's thread only.
+// Implements a watch over HTTP. The body of the response is a stream with one JSON event on each line. The
+// classes are not thread-safe and must be used on the executor's thread.
 #pragma once
 
 #include <memory>
@@ -12,18 +13,21 @@
 
 namespace dohle::k8s {
 
-// Shared by the Watch, the coroutine that waits in it, and the client, which ends it when it goes first.
+// The state of one watch. It is shared by the RestWatch and the coroutine that waits in Next(). The client
+// holds a weak reference, so that it can end the stream if the client is destroyed first.
 class WatchStream : public HttpObserver {
  public:
   WatchStream();
 
-  // The exchange that this observes.
+  // Takes ownership of the request whose response this stream observes.
   void Begin(std::unique_ptr<HttpExchange> exchange) { exchange_ = std::move(exchange); }
-  // Set when the server has agreed to the watch or hasn't.
+  // Returns a result that is set when the server has accepted the watch, or when the request has failed.
   const std::shared_ptr<env::OneShot<Status>>& opened() const { return opened_; }
-  // Nothing comes any more but `why`, once what has come was taken; at once if it is kCancelled.
+  // Ends the stream. Next() returns `why` after it has returned the buffered events. If `why` is kCancelled,
+  // the buffered events are skipped.
   void End(Status why);
 
+  // Implements Watch::Next(). It is static, so that the coroutine keeps the stream alive.
   static env::Task<StatusOr<WatchEvent>> Next(std::shared_ptr<WatchStream> stream, absl::Duration patience);
 
   void OnHead(const HttpHead& head) override;
@@ -38,13 +42,14 @@ class WatchStream : public HttpObserver {
   std::unique_ptr<HttpExchange> exchange_;
   const std::shared_ptr<env::OneShot<Status>> opened_;
   std::optional<HttpHead> head_;
-  LineBuffer lines_;  // until the head is known, and if it is a refusal, just the body
+  LineBuffer lines_;  // The buffered events, or the body of an error response.
+  // Lets the HTTP client read the next piece of the body.
   absl::AnyInvocable<void()> taken_;
-  Status end_;  // OK: it goes on
+  Status end_;  // OK while the stream is open.
   std::shared_ptr<env::OneShot<bool>> waiter_;
 };
 
-// Closes the stream with itself.
+// A Watch that ends its stream when it is closed or destroyed.
 class RestWatch : public Watch {
  public:
   explicit RestWatch(std::shared_ptr<WatchStream> stream) : stream_(std::move(stream)) {}

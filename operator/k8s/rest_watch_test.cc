@@ -38,7 +38,7 @@ env::Task<StatusOr<std::unique_ptr<Watch>>> Open(Client* client) {
   co_return co_await client->StartWatch(kPods, std::move(options));
 }
 
-// The name in the next event, or what happened instead.
+// Returns the name of the object in the next event, or the error as text.
 env::Task<std::string> NextName(Watch* watch, absl::Duration patience = kLong) {
   const StatusOr<WatchEvent> event = co_await watch->Next(patience);
   co_return event.ok() ? FindString(*event->object, "metadata.name") : event.status().ToString();
@@ -98,7 +98,7 @@ env::Task<void> Gone(RestClientFixture* t) {
   EXPECT_EQ(refused.code(), StatusCode::kResourceExhausted) << refused;
   EXPECT_EQ(RetryAfter(refused), absl::Seconds(2));
 }
-TEST_F(RestWatchTest, SaysThatTheVersionIsTooOld) { Run(Gone(this)); }
+TEST_F(RestWatchTest, ReportsExpiredResourceVersion) { Run(Gone(this)); }
 
 env::Task<void> Broken(RestClientFixture* t) {
   auto client = t->Connect();
@@ -121,7 +121,7 @@ env::Task<void> Broken(RestClientFixture* t) {
   EXPECT_EQ(co_await NextName(watch->get()), "a");
   EXPECT_EQ((co_await (*watch)->Next(kLong)).status().code(), StatusCode::kUnavailable) << "cut off";
 }
-TEST_F(RestWatchTest, EndsWhereItIsBroken) { Run(Broken(this)); }
+TEST_F(RestWatchTest, EndsOnMalformedStream) { Run(Broken(this)); }
 
 env::Task<void> Silent(RestClientFixture* t) {
   auto gate = std::make_shared<env::OneShot<bool>>();
@@ -137,7 +137,7 @@ env::Task<void> Silent(RestClientFixture* t) {
   gate->Set(true);
   EXPECT_EQ(co_await NextName(watch->get()), "b") << "it still stood";
 }
-TEST_F(RestWatchTest, StandsWhileItIsSilent) { Run(Silent(this)); }
+TEST_F(RestWatchTest, StaysOpenWhileIdle) { Run(Silent(this)); }
 
 env::Task<void> KeepNext(Watch* watch, std::shared_ptr<env::OneShot<Status>> out) {
   out->Set((co_await watch->Next(kLong)).status());
@@ -155,14 +155,14 @@ env::Task<void> Closed(RestClientFixture* t) {
   (*watch)->Close();
   EXPECT_EQ((co_await result->WaitForever())->code(), StatusCode::kCancelled);
   EXPECT_EQ((co_await (*watch)->Next(kLong)).status().code(), StatusCode::kCancelled);
-  // The server notices: the next answer is for another connection.
+  // The connection was closed, so the next watch needs a new one.
   watch->reset();
   t->server->Answer(ChunkedHead() + Chunk(Event("ADDED", "c")));
   watch = co_await Open(client.get());
   EXPECT_EQ(co_await NextName(watch->get()), "c");
   EXPECT_EQ(t->server->connections(), 2);
 }
-TEST_F(RestWatchTest, ClosesWhileSomebodyWaits) { Run(Closed(this)); }
+TEST_F(RestWatchTest, CloseWakesBlockedCaller) { Run(Closed(this)); }
 
 env::Task<void> ClientGone(RestClientFixture* t) {
   t->server->Answer(ChunkedHead());
@@ -181,7 +181,7 @@ env::Task<void> NeverAnswered(RestClientFixture* t) {
   auto client = t->Connect(absl::Milliseconds(20));
   EXPECT_EQ((co_await Open(client.get())).status().code(), StatusCode::kDeadlineExceeded);
 }
-TEST_F(RestWatchTest, GivesUpIfTheServerSaysNothing) { Run(NeverAnswered(this)); }
+TEST_F(RestWatchTest, TimesOutIfServerDoesNotRespond) { Run(NeverAnswered(this)); }
 
 env::Task<void> Slow(RestClientFixture* t) {
   constexpr int kEvents = 400;
@@ -206,8 +206,8 @@ env::Task<void> Slow(RestClientFixture* t) {
 }
 TEST_F(RestWatchTest, LosesNothingWhenItsReaderIsSlow) { Run(Slow(this)); }
 
-// Without a server: what is read ahead is bounded.
-TEST(WatchStreamTest, MakesTheServerWait) {
+// Checks without a server that the read-ahead is bounded.
+TEST(WatchStreamTest, AppliesBackPressure) {
   auto stream = std::make_shared<WatchStream>();
   stream->OnHead({.code = 200, .content_length = {}, .retry_after = {}});
   int taken = 0;
@@ -219,7 +219,7 @@ TEST(WatchStreamTest, MakesTheServerWait) {
   EXPECT_EQ(sent, taken + 1);
   EXPECT_GT(sent, 30);
   EXPECT_LT(sent, 40);
-  // An object of its own that is larger must come in whole all the same.
+  // A single object that exceeds the read-ahead limit must still be read completely.
   stream = std::make_shared<WatchStream>();
   stream->OnHead({.code = 200, .content_length = {}, .retry_after = {}});
   taken = 0;
@@ -227,8 +227,8 @@ TEST(WatchStreamTest, MakesTheServerWait) {
   EXPECT_EQ(taken, 3);
 }
 
-// Without a server: cpprestsdk may hand over the first bytes before the head.
-TEST(WatchStreamTest, TakesBytesBeforeTheHead) {
+// cpprestsdk may deliver the first bytes of the body before the headers.
+TEST(WatchStreamTest, AcceptsBodyBytesBeforeHeaders) {
   auto stream = std::make_shared<WatchStream>();
   stream->OnBytes(R"({"kind": "Status", "code": 403, "message": "not you"})", [] {});
   EXPECT_FALSE(stream->opened()->settled());

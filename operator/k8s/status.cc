@@ -62,7 +62,7 @@ Status WithRetryAfter(Status status, absl::Duration delay) {
 
 Status StatusFromAnswer(int http_code, const Json& body) {
   const bool is_status = FindString(body, "kind") == "Status";
-  // The error event of a watch has no HTTP code of its own.
+  // The error event of a watch has no HTTP code, so use the code in its Status object.
   if (http_code == 0 && is_status)
     http_code = static_cast<int>(std::clamp<int64_t>(FindInt(body, "code", 0), 0, 999));
   if (http_code >= 200 && http_code < 300) return OkStatus();

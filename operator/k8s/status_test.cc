@@ -41,7 +41,7 @@ TEST(StatusTest, MapsCodesAndReasons) {
     const Status with_body = StatusFromAnswer(c.http_code, StatusObject(c.http_code, c.reason));
     EXPECT_EQ(with_body.code(), c.wanted) << c.http_code << " " << c.reason;
     EXPECT_THAT(std::string(Message(with_body)), HasSubstr("what went wrong"));
-    // The error event of a watch: the code is in the object.
+    // In the error event of a watch, the code is in the Status object.
     EXPECT_EQ(StatusFromAnswer(0, StatusObject(c.http_code, c.reason)).code(), c.wanted);
     if (std::string_view(c.reason) == "AlreadyExists") continue;
     EXPECT_EQ(StatusFromAnswer(c.http_code, Json("<html>")).code(), c.wanted) << c.http_code;
@@ -51,7 +51,7 @@ TEST(StatusTest, MapsCodesAndReasons) {
   EXPECT_EQ(StatusFromAnswer(0, Json()).code(), StatusCode::kUnavailable);
 }
 
-TEST(StatusTest, CarriesWhenToComeAgain) {
+TEST(StatusTest, CarriesRetryDelay) {
   const Status status =
       StatusFromAnswer(429, StatusObject(429, "TooManyRequests", {{"retryAfterSeconds", 7}}));
   EXPECT_EQ(RetryAfter(status), absl::Seconds(7));
@@ -63,7 +63,7 @@ TEST(StatusTest, CarriesWhenToComeAgain) {
       absl::Hours(1));
 }
 
-TEST(StatusTest, TellsADisruptionBudgetFromOverload) {
+TEST(StatusTest, DistinguishesDisruptionBudgetFromOverload) {
   const Json details = {{"causes", {{{"reason", "DisruptionBudget"}, {"message", "needs 2 healthy pods"}}}}};
   EXPECT_EQ(StatusFromAnswer(429, StatusObject(429, "TooManyRequests", details)).code(),
             StatusCode::kFailedPrecondition);

@@ -1,4 +1,4 @@
-// A RestClient and the scripted server that it speaks to, on the one executor of a real environment.
+// A test fixture with a ScriptedServer and RestClients for it. They share the single executor of a PosixEnv.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -15,7 +15,7 @@ namespace dohle::k8s::testing {
 
 class RestClientFixture : public ::testing::Test {
  public:
-  // For coroutines, which are no members.
+  // These members are public, because the test bodies are free coroutines.
   std::unique_ptr<ScriptedServer> server;
   env::Env* env = nullptr;
 
@@ -39,7 +39,7 @@ class RestClientFixture : public ::testing::Test {
   }
   ~RestClientFixture() override { StopEnv(); }
 
-  // Runs a test's body on the executor, where the server and the client belong.
+  // Runs `body` to completion on the executor that owns the server and the client.
   void Run(env::Task<void> body) { env::RunAndWait(*env->executors[0], std::move(body)); }
   void StopEnv() {
     posix_.Stop();

@@ -11,7 +11,7 @@ namespace dohle::k8s::testing {
 
 namespace {
 
-// With one space behind each name.
+// Returns `head` with a space after the colon of each header.
 std::string Normalized(const std::string& head) {
   std::string out;
   size_t begin = 0;
@@ -58,7 +58,7 @@ uint16_t ScriptedServer::port() const { return listener_->local().port; }
 
 std::string ScriptedServer::url() const { return fmt::format("http://127.0.0.1:{}", port()); }
 
-// Also where the coroutine that serves it is destroyed.
+// Registers a connection as open. The destructor unregisters it even if its coroutine is destroyed early.
 class ScriptedServer::Opened {
  public:
   Opened(std::shared_ptr<State> state, env::Connection* connection)

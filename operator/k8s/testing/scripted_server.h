@@ -1,5 +1,5 @@
-// An HTTP server for tests that answers what it was told to, byte by byte: also what no server should. Plain
-// HTTP/1.1; everything on the first executor of its environment.
+// An HTTP/1.1 server for tests that sends scripted bytes, including malformed responses. It does not use TLS,
+// and it runs on the first executor of its environment.
 #pragma once
 
 #include <deque>
@@ -17,30 +17,31 @@ namespace dohle::k8s::testing {
 struct SeenRequest {
   std::string method;
   std::string target;
-  std::string head;  // as it came, lines ended by \r\n
+  std::string head;  // The request line and the headers. Each line ends with CRLF.
   std::string body;
 };
 
 struct Step {
   std::string send;
-  std::shared_ptr<env::OneShot<bool>> wait;  // before sending
-  bool close = false;                        // after sending
+  std::shared_ptr<env::OneShot<bool>> wait;  // If set, the server waits for it before sending.
+  bool close = false;                        // If true, the server closes the connection after sending.
 };
 using Script = std::vector<Step>;
 
 class ScriptedServer {
  public:
   explicit ScriptedServer(env::Env& env, uint16_t port = 0);
-  ~ScriptedServer();  // closes every connection
+  ~ScriptedServer();  // Closes all connections.
 
   uint16_t port() const;
   std::string url() const;
-  // The answer to the next request that has none yet, whatever it asks. Requests beyond wait for ever.
+  // Queues the response for one request, whatever that request is. A request that arrives while no response
+  // is queued is never answered.
   void Answer(Script script) { state_->scripts.push_back(std::move(script)); }
   void Answer(std::string bytes) { Answer(Script{Step{std::move(bytes), nullptr, false}}); }
   const std::vector<SeenRequest>& seen() const { return state_->seen; }
-  int connections() const { return state_->connections; }  // accepted so far
-  size_t open() const { return state_->open.size(); }      // connections now
+  int connections() const { return state_->connections; }  // Counts all accepted connections.
+  size_t open() const { return state_->open.size(); }      // Counts the connections that are open.
 
  private:
   struct State {
@@ -58,9 +59,9 @@ class ScriptedServer {
   std::unique_ptr<env::Listener> listener_;
 };
 
-// A whole answer with a Content-Length; `headers` are lines ended by \r\n.
+// Returns a complete response with a Content-Length. Each line in `headers` must end with CRLF.
 std::string Whole(int code, const std::string& body, const std::string& headers = "");
-// The head of an answer in chunks, a chunk, and the last one.
+// Return the parts of a chunked response: its headers, one chunk, and the terminating chunk.
 std::string ChunkedHead(int code = 200);
 std::string Chunk(const std::string& bytes);
 inline std::string LastChunk() { return "0\r\n\r\n"; }

@@ -1,10 +1,12 @@
-"""An HTTPS server for tests of certificates: answers every GET with an object named after the client's certificate; but an object called
-"broken" with a 503, and a watch with one event, once somebody has asked for an object since.
+"""An HTTPS server for the tests of certificates.
+
+The server responds to a GET with an object that is named after the client's certificate. A GET for the object
+"broken" returns status 503. A watch delivers one event after the next successful GET.
 
     tls_server.py PORT_FILE CERTIFICATE KEY CLIENT_CA
 
-Writes its port to PORT_FILE (a pipe) and ends with its standard input. CLIENT_CA may be "": no client certificate is
-asked for then.
+The server writes its port to PORT_FILE, which is a pipe, and exits when its standard input is closed. If
+CLIENT_CA is empty, the server does not request a client certificate.
 """
 
 import http.server
@@ -59,7 +61,7 @@ def main():
         context.load_verify_locations(client_ca)
         context.verify_mode = ssl.CERT_REQUIRED
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    # The handshake is the connection's thread's business, not that of accept.
+    # Do the handshake on the connection's own thread, so that it cannot block accept().
     server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
     server.handle_error = lambda *_: None
     threading.Thread(target=server.serve_forever, daemon=True).start()
