@@ -1,5 +1,5 @@
-// How long to wait before trying again: doubles from `initial` to `most`, with jitter so that many who failed
-// together don't come back together. Pure but for the chance handed in.
+// Exponential back-off for retries. The delay doubles from `initial` up to `most`. It has jitter, so that
+// clients that failed together do not retry together. The class is not thread-safe.
 #pragma once
 
 #include "absl/time/time.h"
@@ -16,7 +16,8 @@ class BackOff {
  public:
   explicit BackOff(BackOffLimits limits = {}) : limits_(limits) {}
 
-  // Between a half and the whole of the delay that is due; the next one is twice as long.
+  // Records a failure and returns how long to wait. The result is a random value between 50% and 100% of the
+  // current delay, which doubles for the next call.
   absl::Duration Next(env::Random& random);
   void Reset() { failures_ = 0; }
   int failures() const { return failures_; }

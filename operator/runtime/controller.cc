@@ -41,7 +41,7 @@ env::Task<void> Controller::ReconcileOne(k8s::ObjectName name) {
     co_return;
   }
   const absl::Duration delay = queue_->AddAfterFailure(name);
-  // A conflict says only that our copy was old: the newer one is on its way.
+  // A conflict is not worth a warning. It only means that our copy was stale, and the watch will update it.
   if (absl::IsAborted(result.status())) co_return;
   log::Warning("operator", "{} {}: {}; again in {} ms", name_, ToString(name), Message(result.status()),
                absl::ToInt64Milliseconds(delay));

@@ -1,7 +1,9 @@
-// The loop that every reconciler runs in: takes names from the queue, reconciles, brings failures back later.
+// The loop that runs a reconciler. It takes object names from a work queue, reconciles them, and retries
+// failures with back-off. The class is not thread-safe and must be used on one executor.
 //
-// Level-based: a reconciler is told which object, never what happened; it looks, and does what is missing. So
-// losing or doubling a call does no harm. Bounded in parallel; one object is never reconciled twice at once.
+// Reconciliation is level-triggered. A reconciler receives only the name of an object, not what has changed.
+// It observes the current state and does whatever is missing, so merged or duplicate calls do no harm. The
+// number of concurrent calls is bounded, and one object is never reconciled by two calls at the same time.
 #pragma once
 
 #include <functional>
@@ -15,23 +17,24 @@
 
 namespace dohle::runtime {
 
-// OK and a duration: look again after it, though nothing changes.
+// The result of a reconciliation. A duration requests another reconciliation after that time, even if nothing
+// changes. An error causes a retry with back-off.
 using Reconciled = StatusOr<std::optional<absl::Duration>>;
 using Reconcile = std::function<env::Task<Reconciled>(k8s::ObjectName)>;
 
-// Told of every turn; for metrics.
+// Is called after every reconciliation, for metrics.
 using ReconcileObserver =
     std::function<void(const std::string& controller, const Status& result, absl::Duration took)>;
 
 class Controller {
  public:
-  // The executor and chance outlive the controller.
+  // `executor` and `random` must outlive the controller.
   Controller(std::string name, env::Executor& executor, env::Random& random, Reconcile reconcile,
              ReconcileObserver observer = {});
 
-  // Starts `workers` loops on the executor.
+  // Starts `workers` coroutines on the executor. Each of them reconciles one object at a time.
   void Start(int workers);
-  // Takes nothing more; ends when what is under way has ended.
+  // Stops taking names from the queue, and completes when the reconciliations in progress have finished.
   env::Task<void> Stop();
 
   WorkQueue& queue() { return *queue_; }

@@ -17,7 +17,7 @@ Election::Action Election::Decide(const std::optional<Seen>& seen, env::Monotoni
   if (seen->holder == identity_) return Action::kRenew;
   Lost();
   if (seen->holder.empty()) return Action::kTake;
-  // A holder that promised less than we would is taken at its word, one that promised more too.
+  // Honour the holder's duration even if it differs from ours, but wait for at least our renew deadline.
   return now - changed_ >= std::max(seen->lease, limits_.renew_deadline) ? Action::kTake : Action::kWait;
 }
 

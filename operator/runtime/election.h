@@ -1,9 +1,9 @@
-// Leader election by a Lease (coordination.k8s.io), as a pure state machine: what was read and when -> what
-// to write. leader_election.h drives it.
+// The decisions of leader election with a Lease (coordination.k8s.io), as a state machine without I/O.
+// leader_election.h reads and writes the Lease. The class is not thread-safe.
 //
-// As in client-go, no clock but the own counts: a lease has expired when it has not been seen to change for
-// its duration. Who leads stops acting `renew_deadline` after it *began* its last renewal that succeeded,
-// which is before anybody else may take the lease.
+// As in client-go, each process relies only on its own clock. A candidate considers the Lease expired when it
+// has seen no change for the Lease's duration. The leader stops acting `renew_deadline` after the *start* of
+// its last successful renewal, which is before any other process may take the Lease.
 #pragma once
 
 #include <optional>
@@ -13,16 +13,21 @@
 
 namespace dohle::runtime {
 
-// Another leads at most `lease` and two `retry`s after the leader died: 3.6 s with the jitter. A leader whose
-// API server doesn't answer for `renew_deadline` pauses, and leads again when it does.
+// The timing of the election. After the leader dies, another candidate leads within `lease` plus twice
+// `retry`, which is 3.6 s including jitter. If the API server does not respond for `renew_deadline`, the
+// leader pauses until it can renew the Lease again.
 struct ElectionLimits {
-  absl::Duration lease = absl::Seconds(3);           // whole seconds; > renew_deadline
-  absl::Duration renew_deadline = absl::Seconds(2);  // > renew + request + retry, with their jitter
-  absl::Duration renew = absl::Milliseconds(500);    // how often who leads renews
-  absl::Duration retry =
-      absl::Milliseconds(250);  // how often others look, and who couldn't renew tries again
-  // A request that isn't answered by then is given up: the next one may find an API server that lives, before
-  // the leader has to pause.
+  // The duration of the Lease. It must be a whole number of seconds and must exceed `renew_deadline`.
+  absl::Duration lease = absl::Seconds(3);
+  // The time for which a renewal entitles the leader to act. It must exceed the sum of `renew`, `request` and
+  // `retry`, including their jitter.
+  absl::Duration renew_deadline = absl::Seconds(2);
+  // The interval at which the leader renews the Lease.
+  absl::Duration renew = absl::Milliseconds(500);
+  // The interval at which other candidates read the Lease, and at which the leader retries a failed renewal.
+  absl::Duration retry = absl::Milliseconds(250);
+  // The timeout of one request. It is short, so that a retry can reach a healthy API server before the leader
+  // has to pause.
   absl::Duration request = absl::Seconds(1);
 };
 
@@ -30,21 +35,23 @@ class Election {
  public:
   Election(std::string identity, ElectionLimits limits) : identity_(std::move(identity)), limits_(limits) {}
 
-  // The lease as read: whose it is and which version it has; nothing if there is none.
+  // The relevant fields of a Lease that was read.
   struct Seen {
-    std::string holder;  // "" = released
+    std::string holder;  // Empty if the Lease was released.
     std::string version;
-    absl::Duration lease;  // as its holder promised
+    absl::Duration lease;  // The duration that the holder wrote into the Lease.
   };
   enum class Action { kCreate, kTake, kRenew, kWait };
 
-  // What to do about what was read at `now`.
+  // Returns the action to take for the Lease that was read at `now`. `seen` is empty if no Lease exists.
+  // Leadership ends immediately unless this process is the holder.
   Action Decide(const std::optional<Seen>& seen, env::MonotonicTime now);
-  // The write decided upon, begun at `began`, has succeeded.
+  // Records that the write for the last action, which started at `began`, has succeeded.
   void Succeeded(env::MonotonicTime began) { renewed_ = began; }
-  // Somebody else holds it for sure, or it was released.
+  // Ends this process's leadership, because the Lease was released or has another holder.
   void Lost() { renewed_.reset(); }
 
+  // Returns true if this process may act as the leader at `now`.
   bool Leads(env::MonotonicTime now) const { return renewed_ && now < *renewed_ + limits_.renew_deadline; }
   const std::string& identity() const { return identity_; }
   const ElectionLimits& limits() const { return limits_; }
@@ -52,8 +59,10 @@ class Election {
  private:
   const std::string identity_;
   const ElectionLimits limits_;
+  // The start of the last successful write. Unset if this process does not hold the Lease.
   std::optional<env::MonotonicTime> renewed_;
-  std::string version_;  // seen last
+  std::string version_;  // The resource version that was read last.
+  // The time at which version_ was first seen.
   env::MonotonicTime changed_;
 };
 

@@ -14,7 +14,7 @@ std::optional<Election::Seen> HeldBy(const char* holder, const char* version) {
   return Election::Seen{holder, version, absl::Seconds(3)};
 }
 
-TEST(ElectionTest, TheFirstMakesTheLeaseAndLeadsFromWhenItBegan) {
+TEST(ElectionTest, FirstCandidateCreatesLeaseAndLeadsFromStartOfWrite) {
   Election a("a", {});
   EXPECT_EQ(a.Decide(std::nullopt, At(0)), Action::kCreate);
   EXPECT_FALSE(a.Leads(At(0)));
@@ -23,7 +23,7 @@ TEST(ElectionTest, TheFirstMakesTheLeaseAndLeadsFromWhenItBegan) {
   EXPECT_FALSE(a.Leads(At(2)));
 }
 
-TEST(ElectionTest, WhoLeadsRenews) {
+TEST(ElectionTest, LeaderRenews) {
   Election a("a", {});
   a.Succeeded(At(0));
   EXPECT_EQ(a.Decide(HeldBy("a", "1"), At(1)), Action::kRenew);
@@ -31,20 +31,20 @@ TEST(ElectionTest, WhoLeadsRenews) {
   EXPECT_TRUE(a.Leads(At(2.9)));
 }
 
-TEST(ElectionTest, AnotherWaitsUntilTheLeaseHasStoodStillForItsDuration) {
+TEST(ElectionTest, CandidateWaitsUntilLeaseIsUnchangedForItsDuration) {
   Election b("b", {});
   EXPECT_EQ(b.Decide(HeldBy("a", "1"), At(0)), Action::kWait);
   EXPECT_EQ(b.Decide(HeldBy("a", "1"), At(2.9)), Action::kWait);
-  EXPECT_EQ(b.Decide(HeldBy("a", "2"), At(2.95)), Action::kWait);  // renewed
+  EXPECT_EQ(b.Decide(HeldBy("a", "2"), At(2.95)), Action::kWait);  // The holder has renewed the Lease.
   EXPECT_EQ(b.Decide(HeldBy("a", "2"), At(5.9)), Action::kWait);
   EXPECT_EQ(b.Decide(HeldBy("a", "2"), At(5.95)), Action::kTake);
 }
 
-TEST(ElectionTest, TheOldLeaderHasStoppedBeforeTheNewOneMayTake) {
+TEST(ElectionTest, OldLeaderStopsBeforeNewLeaderTakesOver) {
   Election a("a", {});
   Election b("b", {});
   a.Succeeded(At(0));
-  // b sees that renewal as soon as it is there, so its clock starts no earlier than a's.
+  // In the worst case, b sees the renewal immediately. Its timer can never start earlier than that of a.
   EXPECT_EQ(b.Decide(HeldBy("a", "1"), At(0)), Action::kWait);
   for (double t = 0; t < 6; t += 0.1) {
     if (b.Decide(HeldBy("a", "1"), At(t)) == Action::kTake) {
@@ -55,11 +55,11 @@ TEST(ElectionTest, TheOldLeaderHasStoppedBeforeTheNewOneMayTake) {
   FAIL() << "the lease is never taken";
 }
 
-TEST(ElectionTest, TheLimitsKeepTheRule) {
+TEST(ElectionTest, DefaultLimitsAreConsistent) {
   const ElectionLimits limits;
   EXPECT_LT(limits.renew_deadline, limits.lease);
   EXPECT_EQ(limits.lease, absl::Seconds(absl::ToInt64Seconds(limits.lease)));
-  // A renewal may fail once, with the jitter of a fifth, before leadership is lost.
+  // Even with 20% of jitter, the leader can retry one failed renewal before it loses leadership.
   EXPECT_LT((limits.renew + limits.retry) * 1.2, limits.renew_deadline);
 }
 
@@ -68,14 +68,14 @@ TEST(ElectionTest, AReleasedLeaseIsTakenAtOnce) {
   EXPECT_EQ(b.Decide(HeldBy("", "5"), At(0)), Action::kTake);
 }
 
-TEST(ElectionTest, WhoSeesAnotherHolderStopsAtOnce) {
+TEST(ElectionTest, LeaderStopsWhenItSeesAnotherHolder) {
   Election a("a", {});
   a.Succeeded(At(0));
   EXPECT_EQ(a.Decide(HeldBy("b", "2"), At(0.5)), Action::kWait);
   EXPECT_FALSE(a.Leads(At(0.5)));
 }
 
-TEST(ElectionTest, ALongerPromiseOfTheHolderIsHonoured) {
+TEST(ElectionTest, HonoursLongerLeaseDurationOfHolder) {
   Election b("b", {});
   const std::optional<Election::Seen> seen = Election::Seen{"a", "1", absl::Seconds(15)};
   EXPECT_EQ(b.Decide(seen, At(0)), Action::kWait);

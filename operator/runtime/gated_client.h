@@ -1,7 +1,9 @@
-// A client that writes only while its gate is open, and counts every request: what the reconcilers use.
+// The k8s::Client that the reconcilers use. It allows writes only while a condition holds, and it records
+// metrics for every request that it forwards.
 //
-// The gate is leadership: an operator that can't renew its lease acts no more, whatever its coroutines were
-// about to do. Refused writes are kCancelled. One executor.
+// The condition is leadership. An operator that cannot renew its Lease must stop writing, even if its
+// coroutines are in the middle of a reconciliation. Blocked writes return kCancelled, and reads are always
+// allowed. The class is not thread-safe and must be used on one executor.
 #pragma once
 
 #include <functional>
@@ -13,7 +15,8 @@ namespace dohle::runtime {
 
 class GatedClient : public k8s::Client {
  public:
-  // Both outlive it; `open` is asked before each write.
+  // `inner` and `metrics` must outlive this object. `open` is called before each write, and returns true to
+  // allow it.
   GatedClient(k8s::Client& inner, OperatorMetrics& metrics, std::function<bool()> open)
       : inner_(inner), metrics_(metrics), open_(std::move(open)) {}
 
@@ -32,7 +35,7 @@ class GatedClient : public k8s::Client {
 
  private:
   Status CheckOpen() const;
-  // Counts, and hands the answer on.
+  // Awaits `call`, records its result and its duration, and returns the result.
   template <typename T>
   env::Task<T> Counted(const char* verb, k8s::Resource resource, env::Task<T> call);
 

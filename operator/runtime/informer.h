@@ -1,12 +1,13 @@
-// A store of all objects of a kind, decoded, kept true by a reflector, with handlers that are told of
+// A cache of the decoded objects of one kind. A Reflector keeps it up to date, and handlers are notified of
 // changes.
 //
-//   Informer<api::Topic> topics(client, random, {k8s::kTopics}, &api::DecodeTopic);
-//   topics.AddHandler([&](const auto& before, const auto& after) { queue.Add(...); });
-//   env::Spawn(executor, topics.Run(stop));
+//   Informer<T> informer(client, random, {k8s::kTopics}, decode);
+//   informer.AddHandler([&](const auto& before, const auto& after) { queue.Add(...); });
+//   env::Spawn(executor, informer.Run(stop));
 //
-// T has a member `meta` of type k8s::ObjectMeta. Objects are immutable and shared: a snapshot costs nothing.
-// What can't be decoded is told once and left out. One executor.
+// T must have a member `meta` of type k8s::ObjectMeta. Cached objects are immutable and shared, so callers
+// can keep them without copying. If an object cannot be decoded, the informer logs a warning and ignores that
+// update. The class is not thread-safe and must be used on one executor.
 #pragma once
 
 #include <cstdint>
@@ -29,37 +30,42 @@ class Informer : private ReflectorSink {
  public:
   using Ref = std::shared_ptr<const T>;
   using Decode = std::function<StatusOr<T>(const k8s::Json&)>;
-  // Null before: it is new; null after: it is gone. The store has changed already.
+  // Is called after the cache has changed. `before` is null for a new object, and `after` is null for a
+  // deleted object.
   using Handler = std::function<void(const Ref& before, const Ref& after)>;
-  using Index = std::function<std::string(const T&)>;  // "" = not in the index
+  // Returns the index key of an object, or an empty string to leave the object out of the index.
+  using Index = std::function<std::string(const T&)>;
   using Map = std::map<k8s::ObjectName, Ref>;
 
+  // `client` and `random` must outlive this object.
   Informer(k8s::Client& client, env::Random& random, Reflector::Scope scope, Decode decode)
       : plural_(scope.resource.plural),
         decode_(std::move(decode)),
         reflector_(client, random, std::move(scope), *this) {}
 
-  // Before Run.
+  // Adds a handler. Call it before Run().
   void AddHandler(Handler handler) { handlers_.push_back(std::move(handler)); }
-  // At most one index; before Run.
+  // Sets the function for the only index. Call it before Run().
   void SetIndex(Index index) { index_ = std::move(index); }
 
+  // These three methods forward to the Reflector. See reflector.h.
   env::Task<void> Run(env::StopSignal& stop) { return reflector_.Run(stop); }
   void Interrupt() { reflector_.Interrupt(); }
   bool synced() const { return reflector_.synced(); }
 
+  // Returns the cached object, or null if there is none.
   Ref Get(const k8s::ObjectName& name) const {
     const auto it = objects_.find(name);
     return it == objects_.end() ? nullptr : it->second;
   }
   const Map& all() const { return objects_; }
-  // Those that the index puts under `key`.
+  // Returns the objects whose index key is `key`.
   const Map& Under(const std::string& key) const {
     static const Map kNone;
     const auto it = by_key_.find(key);
     return it == by_key_.end() ? kNone : it->second;
   }
-  // How often the store has changed.
+  // Returns the number of changes that the cache has applied.
   uint64_t changes() const { return changes_; }
 
  private:

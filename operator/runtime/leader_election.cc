@@ -41,7 +41,7 @@ env::Task<void> LeaderElection::Run(env::StopSignal& stop) {
       log::Warning("operator", "lease {}: {}", ToString(lease_), Message(status));
     }
     Tell();
-    // A jitter of a fifth, lest two that began together stay together.
+    // Add up to 20% of jitter, so that candidates that started together do not stay in lockstep.
     const ElectionLimits& limits = election_.limits();
     const absl::Duration pause = status.ok() && Leads() ? limits.renew : limits.retry;
     const absl::Duration jitter = pause * static_cast<double>(random_.Below(kSteps)) / (5 * kSteps);
@@ -77,7 +77,8 @@ env::Task<Status> LeaderElection::Write(Action action, k8s::Json object) {
   spec["holderIdentity"] = election_.identity();
   spec["leaseDurationSeconds"] = absl::ToInt64Seconds(election_.limits().lease);
   spec["renewTime"] = now;
-  // With its resourceVersion: whoever was faster wins.
+  // The object carries the resourceVersion that was read, so only the first of several competing writes
+  // succeeds.
   env::Task<StatusOr<k8s::Json>> request =
       action == Action::kCreate ? client_.Create(k8s::kLeases, std::move(object))
                                 : client_.Replace(k8s::kLeases, std::move(object), k8s::Subresource::kNone);

@@ -1,7 +1,9 @@
-// Holds a Lease against other operators: the driver of election.h. One executor.
+// Competes with other operator processes for a Lease. It performs the I/O for the decisions of election.h.
+// The class is not thread-safe and must be used on one executor.
 //
-// Who leads may stop leading at any moment, by the clock alone (Leads()): writes go through a GatedClient
-// that asks before each one. Leadership that was lost is sought again; nothing has to restart.
+// Leadership can expire at any moment, merely because time passes. Writes therefore go through a GatedClient,
+// which checks Leads() before each one. A process that loses leadership becomes a candidate again and does
+// not need to restart.
 #pragma once
 
 #include <functional>
@@ -17,14 +19,16 @@ namespace dohle::runtime {
 
 class LeaderElection {
  public:
-  // `client` is not gated; it, `clock` and `random` outlive this. `identity` is this process' alone.
-  // `on_change` is told when leadership is won and, as soon as it is noticed, when it is lost.
+  // `client` must not be a GatedClient. `client`, `clock` and `random` must outlive this object. `identity`
+  // must be unique to this process. `on_change` is called when leadership is acquired, and when its loss is
+  // noticed.
   LeaderElection(k8s::Client& client, const env::Clock& clock, env::Random& random, k8s::ObjectName lease,
                  std::string identity, ElectionLimits limits, std::function<void(bool leads)> on_change);
 
-  // Until `stop`; then gives the lease back, so that another needn't wait. That takes four requests of
-  // ElectionLimits.request at most.
+  // Takes part in the election until `stop` is signalled. Then releases the Lease, so that another candidate
+  // need not wait for its expiry. Stopping takes at most four times ElectionLimits::request.
   env::Task<void> Run(env::StopSignal& stop);
+  // Returns true if this process may act as the leader now.
   bool Leads() const { return election_.Leads(clock_.Now()); }
 
  private:
@@ -39,6 +43,7 @@ class LeaderElection {
   const k8s::ObjectName lease_;
   Election election_;
   const std::function<void(bool)> on_change_;
+  // The value that was last passed to on_change_.
   bool told_ = false;
 };
 

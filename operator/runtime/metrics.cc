@@ -15,7 +15,7 @@ using prometheus::Histogram;
 const Histogram::BucketBoundaries kSeconds = {0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1,
                                               0.25,  0.5,    1,     2.5,  5,     10,   30};
 
-// Writes what the sources tell.
+// Writes the metrics of the sources as text.
 class TextSink : public MetricSink {
  public:
   explicit TextSink(metrics::Exposition* text) : text_(text) {}

@@ -1,9 +1,9 @@
-// The operator's own metrics, kept by prometheus-cpp; this is its adapter.
+// The operator's Prometheus metrics. This is the only adapter for prometheus-cpp. docs/metrics.md lists the
+// names of the metrics. The classes are not thread-safe and must be used on one executor.
 //
-// Counters and histograms are counted as things happen; what describes the world (lag, partitions,
-// conditions) is asked of sources when somebody scrapes, and written as it comes: of thousands of topics
-// prometheus-cpp's objects would take several times the memory of the text. One executor. docs/metrics.md
-// lists the names.
+// The operator's own counters and histograms are updated as events occur. Metrics about the managed resources
+// (lag, partitions, conditions) are collected from sources during a scrape and written directly as text. For
+// thousands of topics, the objects of prometheus-cpp would need several times as much memory as the text.
 #pragma once
 
 #include <functional>
@@ -20,13 +20,14 @@ namespace dohle::runtime {
 
 using MetricLabels = std::vector<std::pair<std::string_view, std::string_view>>;
 
-// What a source writes into, family by family; each family from one source only.
+// Receives the metrics of a source. Gauge() and Counter() begin a metric family, and its samples follow. Each
+// family must come from only one source.
 class MetricSink {
  public:
   virtual ~MetricSink() = default;
   virtual void Gauge(std::string_view name, std::string_view help) = 0;
   virtual void Counter(std::string_view name, std::string_view help) = 0;
-  // Of the family begun last.
+  // Adds a sample to the current family.
   virtual void Sample(const MetricLabels& labels, double value) = 0;
 };
 using MetricSource = std::function<void(MetricSink&)>;
@@ -36,15 +37,17 @@ class OperatorMetrics {
   OperatorMetrics();
   ~OperatorMetrics();
 
+  // Records one completed reconciliation.
   void Reconciled(const std::string& controller, const Status& result, absl::Duration took);
-  // `code`: "ok" or the status' name.
+  // Records one request to the Kubernetes API. `code` is "ok" or the name of the status code.
   void ApiRequest(std::string_view verb, std::string_view resource, std::string_view code,
                   absl::Duration took);
   void EventRecorded(std::string_view reason);
 
-  // Called at each scrape, in the order added.
+  // Adds a source that is called during each scrape. Sources are called in the order in which they were
+  // added.
   void AddSource(MetricSource source);
-  // Prometheus text format 0.0.4.
+  // Returns all metrics in the Prometheus text format 0.0.4.
   std::string Collect() const;
 
  private:

@@ -10,7 +10,7 @@
 namespace dohle::runtime {
 namespace {
 
-// A watch that ends this soon was refused in fact: it counts as a failure, lest we turn in a circle.
+// A watch that ends sooner than this is followed by a back-off, which prevents a busy loop.
 constexpr absl::Duration kShortWatch = absl::Seconds(1);
 
 }  // namespace
@@ -82,7 +82,7 @@ env::Task<Status> Reflector::FollowWatch() {
   StatusOr<std::unique_ptr<k8s::Watch>> started = co_await client_.StartWatch(scope_.resource, options);
   if (!started.ok()) co_return started.status();
   watch_ = std::move(*started);
-  // It began before that, and answers only now.
+  // Interrupt() may have been called while the watch was being opened.
   if (interrupted_) watch_->Close();
   Status ended = OkStatus();
   while (ended.ok()) {
@@ -102,7 +102,7 @@ env::Task<Status> Reflector::FollowWatch() {
     }
   }
   watch_.reset();
-  // A stream that ends is what servers do every few minutes; silence is answered by a new one.
+  // These are not failures. Servers end every watch after a few minutes, and a silent watch is just reopened.
   if (absl::IsUnavailable(ended) || absl::IsDeadlineExceeded(ended) || absl::IsCancelled(ended)) {
     co_return OkStatus();
   }

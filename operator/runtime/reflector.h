@@ -1,8 +1,8 @@
-// Keeps a copy of a kind's objects true: lists, then watches from there, and lists again when the server no
-// longer knows the version. What it sees goes into a sink; informer.h is the sink that most use.
+// Mirrors the objects of one kind into a sink, which is usually an Informer. The reflector lists the objects
+// and then watches for changes. It lists again when its resource version has expired.
 //
-// A server that is away, stalls, or drops the watch without a word is met with back-off; a watch that is
-// silent for longer than bookmarks should take is opened anew. One executor.
+// Failed requests are retried with back-off. A watch that is silent for longer than kWatchPatience is
+// reopened. The class is not thread-safe and must be used on one executor.
 #pragma once
 
 #include <memory>
@@ -21,48 +21,50 @@ namespace dohle::runtime {
 class ReflectorSink {
  public:
   virtual ~ReflectorSink() = default;
-  // Between BeginList and EndList come all objects there are: what was known and isn't among them is gone. A
-  // list that breaks off is begun again, without EndList.
+  // Between BeginList() and EndList(), Upsert() is called for every object that exists. Any other object that
+  // the sink knows has been deleted. If a list fails, BeginList() is called again without a preceding
+  // EndList().
   virtual void BeginList() = 0;
   virtual void EndList() = 0;
   virtual void Upsert(const k8s::Json& object) = 0;
   virtual void Remove(const k8s::Json& object) = 0;
 };
 
-// API servers send a bookmark about once a minute: a watch that says nothing for longer may be dead.
+// API servers send a bookmark about once a minute, so a watch that is silent for longer may be dead.
 inline constexpr absl::Duration kWatchPatience = absl::Seconds(90);
 
 class Reflector {
  public:
   struct Scope {
     k8s::Resource resource;
-    std::string ns;  // "" = all
+    std::string ns;  // Empty for all namespaces.
     k8s::Selector selector;
   };
-  // All outlive the reflector.
+  // `client`, `random` and `sink` must outlive the reflector.
   Reflector(k8s::Client& client, env::Random& random, Scope scope, ReflectorSink& sink);
 
-  // Until `stop`. Once.
+  // Lists and watches until `stop` is signalled. Call it only once.
   env::Task<void> Run(env::StopSignal& stop);
-  // Ends a watch that Run waits on, or is about to; after stop.Stop().
+  // Closes the watch that Run() is waiting on or is about to open. Call it after stop.Stop(), so that Run()
+  // returns promptly.
   void Interrupt();
 
-  // A list has been taken whole at least once.
+  // Returns true once a complete list has been delivered to the sink.
   bool synced() const { return synced_; }
-  // How often it had to begin again, for metrics.
+  // Return the number of lists that were started and the number of failures, for metrics.
   int64_t lists() const { return lists_; }
   int64_t failures() const { return failures_; }
 
  private:
   env::Task<Status> List();
-  // Until the stream ends; OK: it may be opened again from resource_version_.
+  // Delivers events until the watch ends. OK means that a new watch can resume from resource_version_.
   env::Task<Status> FollowWatch();
 
   k8s::Client& client_;
   env::Random& random_;
   const Scope scope_;
   ReflectorSink& sink_;
-  std::string resource_version_;  // "" = list first
+  std::string resource_version_;  // Empty if a list is needed.
   std::unique_ptr<k8s::Watch> watch_;
   bool interrupted_ = false;
   bool synced_ = false;

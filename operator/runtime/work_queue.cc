@@ -13,7 +13,7 @@ WorkQueue::~WorkQueue() {
 
 void WorkQueue::Add(const Name& name) {
   if (stopped_ || !waiting_.insert(name).second) return;
-  if (working_.contains(name)) return;  // Done puts it into the queue
+  if (working_.contains(name)) return;  // Done() will queue the name.
   ready_.push_back({name, executor_.clock().Now()});
   WakeOne();
 }

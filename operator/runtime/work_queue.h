@@ -1,7 +1,7 @@
-// What is to be reconciled: names, each at most once, never handed out twice at the same time.
+// A queue of the names of objects that need reconciling. A name is queued at most once, and it is never given
+// to two workers at the same time. A name that is added while a worker has it is queued again after Done().
 //
-// A name added while it is being worked on comes again after Done. Failures come back with a delay of their
-// own that grows (AddAfterFailure) until Forget. One executor; any number of coroutines wait in Next.
+// The class is not thread-safe and must be used on one executor. Any number of coroutines may wait in Next().
 #pragma once
 
 #include <deque>
@@ -24,28 +24,32 @@ class WorkQueue {
  public:
   using Name = k8s::ObjectName;
 
-  // Both outlive the queue. The queue is destroyed on its executor, or after that has stopped.
+  // `executor` and `random` must outlive the queue. Destroy the queue on the executor, or after the executor
+  // has stopped.
   WorkQueue(env::Executor& executor, env::Random& random, BackOffLimits limits = {});
   ~WorkQueue();
   WorkQueue(const WorkQueue&) = delete;
 
   void Add(const Name& name);
-  // Not before `delay` has passed; the earliest of several such wishes counts.
+  // Adds `name` after `delay`. If several delayed additions of one name are pending, only the earliest is
+  // kept.
   void AddAfter(const Name& name, absl::Duration delay);
-  // Returns the delay that was chosen.
+  // Adds `name` after a delay that grows with each failure of that name, and returns the delay.
   absl::Duration AddAfterFailure(const Name& name);
-  // The name is well again: its next failure waits shortly.
+  // Resets the back-off of `name`. Call it after a successful reconciliation.
   void Forget(const Name& name);
 
-  // The next name; nothing once Stop was called. Done must follow.
+  // Waits for the next name. Returns nothing after Stop(). The caller must call Done() when it has finished
+  // with the name.
   env::Task<std::optional<Name>> Next();
   void Done(const Name& name);
 
+  // Discards all queued and delayed names, ignores later additions, and wakes the callers of Next().
   void Stop();
 
   size_t depth() const { return ready_.size(); }
   size_t delayed() const { return timers_.size(); }
-  // When the name at the front was added; for the metric of how long names wait.
+  // Returns the time at which the name at the front was queued, or nothing if the queue is empty.
   std::optional<env::MonotonicTime> oldest() const;
 
  private:
@@ -63,11 +67,12 @@ class WorkQueue {
   env::Random& random_;
   const BackOffLimits limits_;
   std::deque<Ready> ready_;
-  absl::flat_hash_set<Name> waiting_;  // in ready_, or to be added again after Done
+  // The names that are in ready_, or that Done() will put there.
+  absl::flat_hash_set<Name> waiting_;
   absl::flat_hash_set<Name> working_;
   absl::flat_hash_map<Name, Timer> timers_;
   absl::flat_hash_map<Name, BackOff> failures_;
-  std::deque<std::shared_ptr<env::OneShot<bool>>> idle_;  // who waits in Next
+  std::deque<std::shared_ptr<env::OneShot<bool>>> idle_;  // The callers that are blocked in Next().
   bool stopped_ = false;
 };
 

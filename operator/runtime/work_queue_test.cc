@@ -17,12 +17,12 @@ class WorkQueueTest : public testing::Test {
   WorkQueueTest() : world_(1), node_(world_.AddNode("operator")), executor_(*node_.env().executors[0]) {}
   ~WorkQueueTest() override { node_.Crash(env::SimNode::Death::kProcess); }
 
-  // Runs `work` on the executor and what follows from it.
+  // Runs `work` on the executor, and then everything that becomes runnable without advancing the time.
   void Do(absl::AnyInvocable<void()> work) {
     executor_.Post(std::move(work));
     world_.RunFor(absl::ZeroDuration());
   }
-  // A worker that notes what it gets and takes `turn_` for each.
+  // A worker that records each name and spends `turn_` on it.
   env::Task<void> Work() {
     while (const std::optional<k8s::ObjectName> name = co_await queue_.Next()) {
       began_.push_back(name->name);
@@ -56,7 +56,7 @@ TEST_F(WorkQueueTest, ANameAddedTwiceIsHandedOutOnce) {
   EXPECT_EQ(began_, (Names{"a", "b"}));
 }
 
-TEST_F(WorkQueueTest, ANameAddedWhileItIsWorkedOnComesAgainAfterwardsAndNotBefore) {
+TEST_F(WorkQueueTest, NameAddedDuringProcessingIsRequeuedAfterDone) {
   Do([&] {
     env::Spawn(executor_, Work());
     env::Spawn(executor_, Work());
@@ -74,7 +74,7 @@ TEST_F(WorkQueueTest, ANameAddedWhileItIsWorkedOnComesAgainAfterwardsAndNotBefor
   EXPECT_EQ(began_, (Names{"a", "a"}));
 }
 
-TEST_F(WorkQueueTest, TheEarliestDelayCounts) {
+TEST_F(WorkQueueTest, EarliestDelayWins) {
   Do([&] {
     env::Spawn(executor_, Work());
     queue_.AddAfter(a_, absl::Seconds(10));
@@ -89,7 +89,7 @@ TEST_F(WorkQueueTest, TheEarliestDelayCounts) {
   EXPECT_EQ(began_, (Names{"a"}));
 }
 
-TEST_F(WorkQueueTest, FailuresWaitLongerAndLongerUntilForgotten) {
+TEST_F(WorkQueueTest, BackOffGrowsUntilForget) {
   Do([&] {
     absl::Duration last;
     for (int i = 0; i < 8; ++i) last = queue_.AddAfterFailure(a_);
@@ -100,7 +100,7 @@ TEST_F(WorkQueueTest, FailuresWaitLongerAndLongerUntilForgotten) {
   });
 }
 
-TEST_F(WorkQueueTest, StopWakesWhoWaits) {
+TEST_F(WorkQueueTest, StopWakesBlockedWorkers) {
   Do([&] { env::Spawn(executor_, Work()); });
   Do([&] {
     queue_.Stop();
@@ -110,7 +110,7 @@ TEST_F(WorkQueueTest, StopWakesWhoWaits) {
   EXPECT_EQ(began_, Names{});
 }
 
-// A reconciler that fails three times is called again until it does not, and no more.
+// A fixture whose reconciler fails three times and then succeeds.
 class ControllerTest : public WorkQueueTest {
  protected:
   env::Task<Reconciled> Reconcile(k8s::ObjectName name) {
@@ -121,7 +121,7 @@ class ControllerTest : public WorkQueueTest {
   int failures_ = 3;
 };
 
-TEST_F(ControllerTest, FailuresComeBackAndSuccessEndsIt) {
+TEST_F(ControllerTest, RetriesUntilReconcileSucceeds) {
   Controller controller("test", executor_, node_.env().random,
                         [this](k8s::ObjectName name) { return Reconcile(std::move(name)); });
   Do([&] {
