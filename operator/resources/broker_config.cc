@@ -12,8 +12,9 @@
 namespace dohle::resources {
 namespace {
 
-constexpr int32_t kBootstrapPods = 5;   // of which one is there as good as always
-constexpr int32_t kWantedReplicas = 3;  // Kafka's default for its internal topics
+// The number of Pods in the bootstrap list. At least one of them almost always exists.
+constexpr int32_t kBootstrapPods = 5;
+constexpr int32_t kWantedReplicas = 3;  // Kafka's default for its internal topics.
 
 void AppendEscaped(std::string_view text, bool key, std::string& out) {
   for (size_t i = 0; i < text.size(); ++i) {
@@ -35,7 +36,7 @@ void AppendEscaped(std::string_view text, bool key, std::string& out) {
         break;
     }
     const bool separator = c == '=' || c == ':' || c == '#' || c == '!';
-    // Blanks at the start of a value would be taken for those around the separator.
+    // The parser would skip a leading space in a value as part of the separator.
     const bool blank = c == ' ' && (key || i == 0);
     if (c == '\\' || blank || (key && separator)) out += '\\';
     out += c;
@@ -132,7 +133,8 @@ ConfigValues DefaultConfig(const api::ClusterSpec& spec) {
 std::string ServerProperties(const Subject& subject) {
   const api::ClusterSpec& spec = subject.spec;
   ConfigValues properties = DefaultConfig(spec);
-  // What is set while brokers run stands nowhere else: it would come back when it is set no more.
+  // Dynamic properties must not be in the file. Otherwise the file's value would take effect again when the
+  // user removes the property.
   for (const auto& [key, value] : spec.config) {
     if (!IsLiveKey(key)) properties[key] = value;
   }

@@ -1,4 +1,5 @@
-// server.properties of a Cluster's brokers. Pure.
+// Builds server.properties and the related settings for the nodes of a Cluster. The functions are pure and
+// may be called on any thread.
 #pragma once
 
 #include <string>
@@ -10,12 +11,12 @@
 
 namespace dohle::resources {
 
-// Kafka's name of a listener: "INTERNAL".
+// Returns the name by which Kafka knows the listener, such as "INTERNAL".
 std::string KafkaListenerName(const api::Listener& listener);
-// The first internal one: brokers and the operator use it.
+// Returns the first listener of type internal. The brokers and the operator connect through it.
 const api::Listener& InnerListener(const api::ClusterSpec& spec);
 
-// Kafka's name of the one between controllers.
+// The name of the controller listener.
 inline constexpr std::string_view kControllerListenerName = "CONTROLLER";
 
 // Return the default replication factor (3, or `brokers` if that is less) and the default
@@ -27,28 +28,35 @@ int32_t DefaultReplicas(const api::ClusterSpec& spec);
 // Returns the replication factor of a Topic that omits `replicas`: default.replication.factor in spec.config,
 // or otherwise DefaultReplicas(). The result never exceeds the number of brokers.
 int32_t DefaultTopicReplicas(const api::ClusterSpec& spec);
-// What the operator sets if the user doesn't: by the number of brokers.
+// Returns the properties that the operator sets unless spec.config overrides them. They depend on the number
+// of brokers.
 ConfigValues DefaultConfig(const api::ClusterSpec& spec);
 
-// The file, the same for all brokers and dedicated controllers, keys in order: what the user asks for, but
-// for what is set while brokers run (live_config.h), over the operator's defaults, under what the operator
-// owns. Addresses, ids and paths come by the Pod's arguments (pod.cc, controller_pod.cc): those that run Pods
-// without mounts replace paths there. So do roles, where a node isn't both: a container may be started again
-// with a newer file.
+// Returns the content of server.properties, sorted by key. All brokers and dedicated controllers share this
+// file. Values from spec.config override DefaultConfig(), and the properties that the operator owns override
+// both. The dynamic properties in spec.config (see live_config.h) are omitted.
+//
+// Addresses, node ids and paths are passed as arguments of the container instead (see pod.cc and
+// controller_pod.cc), where local mode can rewrite the paths. The roles of a node that is not both a broker
+// and a controller are arguments too, so that they do not depend on the version of the file that it starts
+// with.
 std::string ServerProperties(const Subject& subject);
 
-// controller.quorum.voters of a Cluster with static voters: "0@POD.SERVICE.NAMESPACE.svc:9093,...".
+// Returns controller.quorum.voters for a static quorum, as "0@POD.SERVICE.NAMESPACE.svc:9093,...".
 std::string QuorumVoters(const Subject& subject);
-// dohle.initial.controllers of a founder: "0@POD.SERVICE.NAMESPACE.svc:9093:DIRECTORY,...".
+// Returns dohle.initial.controllers for an initial voter, as
+// "0@POD.SERVICE.NAMESPACE.svc:9093:DIRECTORY,...".
 std::string FirstVoters(const Subject& subject);
-// controller.quorum.bootstrap.servers, the same whatever brokers there are: a node that is new finds the
-// quorum there, others know its voters from their log. Brokers are in it as long as they are controllers.
+// Returns controller.quorum.bootstrap.servers. New nodes use it to find the quorum, whereas other nodes know
+// the voters from their metadata log. The value does not depend on the number of brokers. It includes the
+// brokers for as long as they have the controller role.
 std::string QuorumBootstrap(const Subject& subject);
 
-// "key=value\n", escaped so that java.util.Properties reads it as it was. UTF-8 stays as it is.
+// Returns the line "key=value" and a newline, escaped for java.util.Properties. UTF-8 is not escaped.
 std::string PropertiesLine(std::string_view key, std::string_view value);
 
-// log.dirs: one directory in each volume, as a volume's root may hold a lost+found, which is no partition.
+// Returns log.dirs. Each log directory is a subdirectory of its volume, because the root of a volume may
+// contain lost+found, which is not a partition.
 std::string LogDirs(const api::ClusterSpec& spec);
 
 }  // namespace dohle::resources

@@ -19,14 +19,15 @@ using k8s::Json;
 
 constexpr std::string_view kVolumeOfPod = "volume-data";
 
-// As asked for; one that leaves when nobody asks for any has what a new one would have.
+// Returns spec.dedicatedControllers. If the field has been removed, the departing controllers use its
+// defaults.
 api::DedicatedControllers Asked(const Subject& subject) {
   return subject.spec.dedicated_controllers.value_or(api::DedicatedControllers{});
 }
 
 std::string MountPath() { return fmt::format("{}/{}", kDataMountPath, kControllerVolume); }
 
-// The kubelet fills in $(...).
+// Returns the arguments of the container. The kubelet expands the $(...) references.
 Json Arguments(const Subject& subject, const Member& member) {
   const bool own_address = subject.options.addressing == Addressing::kPodIp;
   Json arguments = Json::array({fmt::format("{}/{}", kConfigMountPath, kPropertiesFile)});
@@ -117,7 +118,7 @@ DesiredObject BuildControllerService(const Subject& subject) {
         {"targetPort", "controller"},
         {"protocol", "TCP"}},
        {{"name", "metrics"}, {"port", api::kMetricsPort}, {"targetPort", "metrics"}, {"protocol", "TCP"}}});
-  // They find each other before they are ready.
+  // Controllers must resolve each other's names before they are ready.
   body["spec"] = {{"type", "ClusterIP"},
                   {"clusterIP", "None"},
                   {"publishNotReadyAddresses", true},
@@ -130,7 +131,8 @@ DesiredObject BuildControllerService(const Subject& subject) {
 DesiredObject BuildControllerBudget(const Subject& subject) {
   Json body = Skeleton(subject, k8s::kPodDisruptionBudgets, ControllerBudgetName(subject.name()),
                        Ownership::kOwned, kControllerComponent);
-  // A quorum of one is away for a moment rather than holds its node for ever.
+  // Always allow one eviction. A brief outage of a single controller is better than blocking a node drain
+  // forever.
   const int32_t voters = CountStaying(ControllersOf(subject));
   const int32_t spare = std::max(1, (voters - 1) / 2);
   body["spec"] = {{"minAvailable", std::max(0, voters - spare)},

@@ -1,9 +1,9 @@
-// The objects of dedicated controllers (spec.dedicatedControllers): nodes whose role is controller alone,
-// with one volume each. Pure.
+// Builds the objects of dedicated controllers (spec.dedicatedControllers). These nodes have only the
+// controller role and one volume each. The functions are pure and may be called on any thread.
 //
-// They run the brokers' image with the brokers' server.properties, as much of what topics get by default is
-// the controller's to decide; their role, like a broker's that isn't a controller, comes by the Pod's
-// arguments. They are found by a headless Service of their own, which no client uses.
+// Controllers use the brokers' image and the brokers' server.properties, because the controller applies many
+// of the defaults for topics. Their role is passed as an argument of the container. They have their own
+// headless Service, which clients do not use.
 #pragma once
 
 #include <vector>
@@ -14,15 +14,17 @@
 
 namespace dohle::resources {
 
-// The annotations are those of a broker's Pod (pod.h, made_of.h).
+// Builds the Pod. It has the same annotations as a broker's Pod (see pod.h and made_of.h).
 DesiredObject BuildControllerPod(const Subject& subject, const Member& member);
-// Owned by the Cluster only if its data is to go with it.
+// Builds the claim. The Cluster owns it only if storage.deletionPolicy is Delete.
 DesiredObject BuildControllerClaim(const Subject& subject, const Member& member);
 DesiredObject BuildControllerService(const Subject& subject);
-// A majority of them stays.
+// Builds a PodDisruptionBudget that keeps a majority of the controllers available. A single controller may be
+// evicted.
 DesiredObject BuildControllerBudget(const Subject& subject);
 
-// All of them, claims before Pods; nothing if there are no dedicated controllers.
+// Builds all of these objects, with each claim before its Pod. The result is empty if the Cluster has no
+// dedicated controllers.
 std::vector<DesiredObject> BuildControllers(const Subject& subject);
 
 }  // namespace dohle::resources

@@ -1,4 +1,5 @@
-// An object that shall be there. Plain data; includes the whole of JSON: for sources that build objects.
+// An object that the operator wants to exist. This header includes all of nlohmann::json, so it is meant for
+// the sources that build objects.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -10,8 +11,8 @@ namespace dohle::resources {
 
 struct DesiredObject {
   k8s::Resource resource;
-  nlohmann::json body;     // the fields that it shall have, for server-side apply
-  std::string blocked_by;  // a sentence: why it can't be made yet; "" if it can
+  nlohmann::json body;     // The fields that the operator sets with server-side apply.
+  std::string blocked_by;  // A sentence that explains why the object cannot be created yet, or empty.
 };
 
 }  // namespace dohle::resources

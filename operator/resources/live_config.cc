@@ -6,7 +6,8 @@
 namespace dohle::resources {
 namespace {
 
-// Of update mode "cluster-wide". tests/operator holds the list against the broker's own.
+// The properties with the update mode "cluster-wide". A test in tests/operator compares this list with the
+// broker's.
 constexpr std::array<std::string_view, 62> kKeys = {
     "background.threads",
     "compression.gzip.level",

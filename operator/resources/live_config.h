@@ -1,5 +1,6 @@
-// Which of Kafka's broker properties change while brokers run: what the operator sets as the default of all
-// brokers (KIP-226) in place of a file that is read at the start. Pure.
+// The broker properties that can change without a restart. The operator sets them as cluster-wide dynamic
+// defaults (KIP-226) instead of writing them to server.properties. The functions are pure and may be called
+// on any thread.
 #pragma once
 
 #include <map>
@@ -13,13 +14,15 @@ namespace dohle::resources {
 
 using ConfigValues = std::map<std::string, std::string>;
 
-// On the ConfigMap: what was set as the default of all brokers, as a JSON object.
+// An annotation on the ConfigMap. It records the dynamic defaults that the operator has set, as a JSON
+// object.
 inline constexpr std::string_view kLiveConfigAnnotation = "dohle.dev/live-config";
 
-// By name. Those that clusters set of themselves (throttles of replication) are not among them.
+// Returns the names of these properties in sorted order. Replication throttles are excluded, because they are
+// managed automatically.
 std::span<const std::string_view> LiveKeys();
 bool IsLiveKey(std::string_view key);
-// Those of spec.config, all of them dynamic.
+// Returns the dynamic properties in spec.config.
 ConfigValues LiveConfig(const api::ClusterSpec& spec);
 
 }  // namespace dohle::resources

@@ -49,7 +49,8 @@ Json ProbePart(const api::Probe& probe) {
           {"failures", probe.failure_threshold}};
 }
 
-// With what Kubernetes chose for it, if clients are told of that.
+// Returns the record of one listener. It includes the node port or the load balancer's address if the broker
+// advertises them.
 Json ListenerPart(const Subject& subject, const api::Listener& listener, int32_t id,
                   const ServiceFactsByName& services) {
   Json part = {{"name", listener.name}, {"port", listener.port}, {"type", Name(listener.type)}};
@@ -87,7 +88,7 @@ Json SchedulingPart(const api::ClusterSpec& spec) {
           {"nodeSelector", std::move(selector)}};
 }
 
-// What a record that lacks a key means.
+// Returns the record of a default spec, which provides the values for keys that an older record lacks.
 const Json& Unsaid() {
   static const Json* const kUnsaid = [] {
     const k8s::ObjectMeta meta;
@@ -176,7 +177,7 @@ Json ControllerMadeOf(const Subject& subject, const Member& member) {
   Json made = MadeOf(subject, member, {});
   const auto asked = subject.spec.dedicated_controllers.value_or(api::DedicatedControllers{});
   made["resources"] = ParsedOr(asked.resources, nullptr);
-  made["listeners"] = InnerListener(subject.spec).name;  // where it looks after brokers
+  made["listeners"] = InnerListener(subject.spec).name;  // The controller reaches the brokers through it.
   made.erase("volumes");
   made.erase("rack");
   return made;

@@ -1,15 +1,16 @@
-// What a broker's Pod is made of as far as people have a say in it: the Cluster's spec, and what Kubernetes
-// chose for it. Pure.
+// Records the settings that a Pod was created with, and detects changes that require a restart. The functions
+// are pure and may be called on any thread.
 //
-// It stands on the Pod (kMadeOfAnnotation) and tells, later, whether the broker has to be restarted for
-// what is asked now. What the operator itself makes of the spec (templates, its own settings in
-// server.properties, the defaults that it comes with) is left out on purpose: another operator makes
-// something else of the same spec, and that is no reason to restart anybody. It comes with the next Pod that
-// is made anyway: until then its containers start with the server.properties that it was made with.
+// The record is a JSON object in the Pod's kMadeOfAnnotation. It contains the relevant fields of the
+// Cluster's spec and the addresses that Kubernetes assigned. It deliberately omits what the operator
+// generates from the spec, such as the Pod template and the operator's own lines in server.properties. Those
+// differ between operator versions, and upgrading the operator must not restart any broker. Such changes take
+// effect when the Pod is next recreated. Until then, its containers start with the Pod's original
+// server.properties.
 //
-// A record is read by later and by earlier operators. A key that one of them doesn't have is one that the
-// other one added: it counts only if it isn't as by default. So keys keep their names and the form of their
-// values; inside of a value a new field is written only if it is set.
+// Both older and newer operators read a record. A key that is missing from a record is treated as having its
+// default value, and a key that the operator does not know is ignored. Therefore, never rename a key or
+// change the format of its value. Write a new field within an existing value only if that field is set.
 #pragma once
 
 #include <optional>
@@ -23,15 +24,17 @@
 
 namespace dohle::resources {
 
-// An object, by the fields of the spec. Of `config` there are digests, as values may be secret.
+// Returns the record for a broker's Pod, keyed by the fields of the spec. It contains only digests of the
+// values in `config`, because they may be secret.
 k8s::Json MadeOf(const Subject& subject, const Member& member, const ServiceFactsByName& services);
 
-// Of a dedicated controller's Pod: the same but for what is the brokers' alone, as clients' listeners,
-// volumes and racks.
+// Returns the record for the Pod of a dedicated controller. It omits the settings that affect only brokers,
+// such as client listeners, volumes and racks.
 k8s::Json ControllerMadeOf(const Subject& subject, const Member& member);
 
-// What has changed that brokers can't change while they run: "image, config num.partitions", "" = nothing.
-// Nothing at all if `recorded` is no record.
+// Compares `recorded`, the annotation of a Pod, with the record `wanted`. Returns the changes that require a
+// restart as a text such as "image, config num.partitions", or an empty string if there are none. Returns
+// nothing if `recorded` is not a JSON object.
 std::optional<std::string> ChangesSince(std::string_view recorded, const k8s::Json& wanted);
 
 // Returns the default replication factor in `recorded`, which is the made-of annotation of a Pod. Returns

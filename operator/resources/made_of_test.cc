@@ -38,8 +38,8 @@ std::string Changes(const Json& before, const Json& wanted) {
   return ChangesSince(k8s::WriteJson(before), wanted).value_or("unknown");
 }
 
-// What the first operator that kept records wrote. Records of all that come later have to be added here and
-// to stay: if one of these tells of a change, an upgrade of the operator restarts every broker there is.
+// The records that the first operator with this feature wrote. Add the records of each later format, and
+// never remove any. If one of them is reported as changed, upgrading the operator would restart every broker.
 constexpr char kFirstDefault[] =
     R"({"affinity":null,"config":{},"defaultReplicas":1,"image":"dohle-broker:latest",)"
     R"("imagePullPolicy":"IfNotPresent","listeners":[{"name":"internal","port":9092,"type":"internal"}],)"
@@ -62,7 +62,7 @@ constexpr char kFirstRich[] =
     R"("roll":"","terminationGracePeriodSeconds":30,"tolerations":[{"operator":"Exists"}],)"
     R"("topologySpreadConstraints":null,"volumes":["data","more"]})";
 
-TEST(MadeOfTest, TheFirstRecordsMeanWhatTheyMeant) {
+TEST(MadeOfTest, RecordsOfOldestFormatCauseNoRestart) {
   const Json plain = Made("{}", {}, {0, "AAAAAAAAQACAAAAAAAAAAQ", {0}, true});
   EXPECT_EQ(ChangesSince(kFirstDefault, plain), "") << k8s::WriteJson(plain);
   const Json rich = Made(kRich, {}, {3, "AAAAAAAAQACAAAAAAAAAAQ"});
@@ -70,7 +70,7 @@ TEST(MadeOfTest, TheFirstRecordsMeanWhatTheyMeant) {
   EXPECT_NE(ChangesSince(kFirstDefault, rich), "");
 }
 
-TEST(MadeOfTest, TellsWhatHasChanged) {
+TEST(MadeOfTest, ReportsChangedSettings) {
   const Json before = Made(kRich);
   const auto with = [&](const std::string& patch) {
     Json spec = k8s::ReadJson(kRich);
@@ -89,7 +89,7 @@ TEST(MadeOfTest, TellsWhatHasChanged) {
   EXPECT_EQ(Changes(before, Made(kRich, {}, {}, {{"demo-outside-0", {.node_port = 2}}})), "listeners");
 }
 
-// As the first operator that had them wrote it; see above.
+// The record that the first operator with dedicated controllers wrote. The rules above apply to it too.
 constexpr char kFirstController[] =
     R"({"affinity":null,"config":{},"defaultReplicas":1,"image":"dohle-broker:latest",)"
     R"("imagePullPolicy":"IfNotPresent","listeners":"internal",)"
@@ -111,7 +111,7 @@ Json ControllerMade(const std::string& spec) {
                           member);
 }
 
-TEST(MadeOfTest, AControllerIsRestartedForWhatIsItsOwn) {
+TEST(MadeOfTest, ControllerRestartsOnlyForItsOwnSettings) {
   const std::string own =
       R"("dedicatedControllers":{"replicas":1,"resources":{"limits":{"memory":"256Mi"}}})";
   EXPECT_EQ(ChangesSince(kFirstController, ControllerMade("{" + own + "}")), "");
@@ -130,7 +130,7 @@ TEST(MadeOfTest, AControllerIsRestartedForWhatIsItsOwn) {
             "config num.partitions, image dohle-broker:latest to x");
 }
 
-TEST(MadeOfTest, ABrokerThatIsNoControllerAnyMoreIsRestarted) {
+TEST(MadeOfTest, ChangeOfBrokerRolesRequiresRestart) {
   const Quorum both{0, "AAAAAAAAQACAAAAAAAAAAQ", {0}, true};
   Quorum brokers_only = both;
   brokers_only.dedicated = true;
@@ -138,13 +138,13 @@ TEST(MadeOfTest, ABrokerThatIsNoControllerAnyMoreIsRestarted) {
   EXPECT_EQ(Changes(Made("{}", {}, brokers_only), Made("{}", {}, both)), "quorum");
 }
 
-TEST(MadeOfTest, WhatTheOperatorMakesOfItIsNoChange) {
+TEST(MadeOfTest, OperatorOptionsCauseNoRestart) {
   Options other;
   other.addressing = Addressing::kPodIp;
   EXPECT_EQ(Changes(Made(kRich), Made(kRich, other)), "");
 }
 
-TEST(MadeOfTest, AKeyOfAnotherOperatorCountsOnlyIfItIsntAsByDefault) {
+TEST(MadeOfTest, MissingKeyMeansDefaultAndUnknownKeyIsIgnored) {
   const Json whole = Made("{}");
   Json older = whole;
   older.erase("rack");
@@ -156,13 +156,13 @@ TEST(MadeOfTest, AKeyOfAnotherOperatorCountsOnlyIfItIsntAsByDefault) {
   EXPECT_EQ(Changes(newer, whole), "");
 }
 
-TEST(MadeOfTest, WhatIsSetWhileBrokersRunByNowIsNoChange) {
+TEST(MadeOfTest, PropertyThatBecameDynamicCausesNoRestart) {
   Json before = Made("{}");
   before["config"]["log.retention.ms"] = "0";
   EXPECT_EQ(Changes(before, Made("{}")), "");
 }
 
-TEST(MadeOfTest, WhatIsNoRecordTellsNothing) {
+TEST(MadeOfTest, ReturnsNothingForInvalidRecord) {
   for (const char* text : {"", "null", "[]", "{", "7"})
     EXPECT_EQ(ChangesSince(text, Made("{}")), std::nullopt);
   EXPECT_EQ(Changes(k8s::ReadJson(R"({"config":7,"image":8})"), Made("{}")), "image");

@@ -1,24 +1,28 @@
-// One broker of a Cluster, as its objects are to be. Plain data.
+// The desired state of one broker or dedicated controller of a Cluster.
 #pragma once
 
 #include <cstdint>
 
 namespace dohle::resources {
 
-// How far the removal of a broker is; its claims say so (kRemovalAnnotation), as they are what is left of it.
+// The progress of a node's removal. It is stored on the node's claims (kRemovalAnnotation), because they
+// outlive its Pod.
 enum class Removal {
   kNone,
-  kDraining,  // "draining": it takes no new replicas, and those that it has move away
-  kStopping,  // "stopping": it holds nothing any more; its Pod goes, and the cluster forgets it
-  kDone,      // "done": the claim is kept, but is no broker's; it becomes one again when its id is needed
+  // The broker accepts no new replicas, and its replicas are being moved away.
+  kDraining,
+  // The broker holds no replicas. Its Pod is being deleted, and it is being unregistered.
+  kStopping,
+  // The broker has been removed, but its claims are retained. A later broker with the same id reuses them.
+  kDone,
 };
 
 struct Member {
   int32_t id = 0;
-  bool runs = true;      // has a Pod
-  bool founder = false;  // formats itself as a first voter (quorum.h)
+  bool runs = true;      // True if the node should have a Pod.
+  bool founder = false;  // True if the node formats its storage as an initial voter (see quorum.h).
   Removal removal = Removal::kNone;
-  // Its claims bear the annotation, which stays when its removal is taken back.
+  // True if the node's claims have kRemovalAnnotation. The annotation remains if a removal is cancelled.
   bool marked = false;
 
   friend bool operator==(const Member&, const Member&) = default;

@@ -1,4 +1,4 @@
-// How the objects of a Cluster are called and labelled, and where things are in a broker's container. Pure.
+// The names, labels and annotations of a Cluster's objects, and the paths inside a broker's container.
 #pragma once
 
 #include <fmt/format.h>
@@ -16,45 +16,49 @@ inline constexpr std::string_view kBrokerIdLabel = "dohle.dev/broker-id";
 inline constexpr std::string_view kControllerIdLabel = "dohle.dev/controller-id";
 inline constexpr std::string_view kComponentLabel = "app.kubernetes.io/component";
 inline constexpr std::string_view kBrokerComponent = "broker";
-inline constexpr std::string_view kControllerComponent = "controller";  // dedicated ones
+// Applies only to dedicated controllers.
+inline constexpr std::string_view kControllerComponent = "controller";
 inline constexpr std::string_view kManagedByLabel = "app.kubernetes.io/managed-by";
 inline constexpr std::string_view kManagedBy = "dohle-operator";
-// On Pods: a digest of what they are made of and can't change while they run, templates and all.
+// On Pods: a digest of the Pod's generated spec and of server.properties (see pod.h).
 inline constexpr std::string_view kRevisionAnnotation = "dohle.dev/revision";
-// On Pods: what was asked for when they were made (made_of.h).
+// On Pods: the settings that the Pod was created with (see made_of.h).
 inline constexpr std::string_view kMadeOfAnnotation = "dohle.dev/made-of";
 
-// On claims: the quorum that the data belongs to (quorum.h).
+// On claims: the metadata quorum that the data belongs to (see quorum.h).
 inline constexpr std::string_view kControllersAnnotation = "dohle.dev/controllers";
 inline constexpr std::string_view kClusterIdAnnotation = "dohle.dev/cluster-id";
 inline constexpr std::string_view kFoundersAnnotation = "dohle.dev/founders";
 inline constexpr std::string_view kFormedAnnotation = "dohle.dev/formed";
-// On claims: whether brokers are no controllers, as there are dedicated ones.
+// On claims: "true" if the brokers lack the controller role, because the Cluster has dedicated controllers.
 inline constexpr std::string_view kDedicatedAnnotation = "dohle.dev/dedicated-controllers";
-// On claims: this one's broker formats itself as a first voter.
+// On claims: "true" if the claim's node formats its storage as an initial voter.
 inline constexpr std::string_view kFounderAnnotation = "dohle.dev/founder";
-// On claims: how far its broker's removal is (member.h).
+// On claims: the progress of the node's removal (see member.h).
 inline constexpr std::string_view kRemovalAnnotation = "dohle.dev/removal";
 
-// On claims: the spec's size that they were last given, and what they have been grown to since (volumes/).
+// On claims: the size from the spec that was last applied, and the size to which the claim has since grown
+// automatically (see reconcile/volumes).
 inline constexpr std::string_view kSizeAnnotation = "dohle.dev/size";
 inline constexpr std::string_view kGrownAnnotation = "dohle.dev/grown";
 
-// On Clusters, by their users (kubectl-dohle sets them too).
-inline constexpr std::string_view kFenceAnnotation = "dohle.dev/fence";  // "0,2", or "*": these stay stopped
-inline constexpr std::string_view kRollAnnotation =
-    "dohle.dev/roll";  // any other text than before: all restart
-// "1,4": these brokers go first when there are too many.
+// Users set the following annotations on a Cluster, directly or with kubectl-dohle.
+//
+// The brokers that must stay stopped, such as "0,2", or "*" for all brokers.
+inline constexpr std::string_view kFenceAnnotation = "dohle.dev/fence";
+// Any change to this value causes a rolling restart of all brokers.
+inline constexpr std::string_view kRollAnnotation = "dohle.dev/roll";
+// The brokers to remove first when spec.brokers is lowered, such as "1,4".
 inline constexpr std::string_view kRemoveBrokersAnnotation = "dohle.dev/remove-brokers";
-inline constexpr std::string_view kApproveAnnotation =
-    "dohle.dev/approve";  // the id of a plan that waits for it
+// The id of a plan that the user approves.
+inline constexpr std::string_view kApproveAnnotation = "dohle.dev/approve";
 
-// On Pods that have a rack: the node that was looked at for it (once it is there the broker starts), and what
-// that node's label says; "" = nothing.
+// On Pods with rack awareness: the name of the Pod's node, and the value of that node's rack label, which is
+// empty if the node has none. The broker starts when the first annotation appears.
 inline constexpr std::string_view kRackNodeAnnotation = "dohle.dev/rack-node";
 inline constexpr std::string_view kRackAnnotation = "dohle.dev/rack";
 
-inline constexpr std::string_view kBrokerContainer = "broker";  // of controllers, too
+inline constexpr std::string_view kBrokerContainer = "broker";  // Dedicated controllers use this name too.
 inline constexpr std::string_view kControllerVolume = "data";
 inline constexpr std::string_view kConfigMountPath = "/etc/dohle";
 inline constexpr std::string_view kPodInfoMountPath = "/etc/dohle-pod";
@@ -70,7 +74,8 @@ inline std::string ClaimName(std::string_view volume, std::string_view cluster, 
 inline std::string HeadlessServiceName(std::string_view cluster) {
   return fmt::format("{}-brokers", cluster);
 }
-// Of dedicated controllers. Their one volume has the name that brokers' first one has by default.
+// The next functions name the objects of dedicated controllers. A controller's only volume has the same name
+// as a broker's default volume.
 inline std::string ControllerPodName(std::string_view cluster, int32_t id) {
   return fmt::format("{}-controller-{}", cluster, id);
 }
@@ -80,25 +85,27 @@ inline std::string ControllerClaimName(std::string_view cluster, int32_t id) {
 inline std::string ControllerServiceName(std::string_view cluster) {
   return fmt::format("{}-controllers", cluster);
 }
-// With a dot, as the brokers' one is called like the Cluster, and no Cluster's name has one.
+// The brokers' budget is named after the Cluster. The dot prevents a collision with the budget of another
+// Cluster, because no Cluster's name contains a dot.
 inline std::string ControllerBudgetName(std::string_view cluster) {
   return fmt::format("{}.controllers", cluster);
 }
+// Returns true if `id` belongs to a dedicated controller.
 inline bool IsDedicated(int32_t id) { return id >= api::kFirstControllerId; }
-// The Pod of a node, whichever it is.
+// Returns the name of the Pod of a broker or a dedicated controller.
 inline std::string NodePodName(std::string_view cluster, int32_t id) {
   return IsDedicated(id) ? ControllerPodName(cluster, id) : PodName(cluster, id);
 }
-// A Pod's name in its headless Service.
+// Returns the DNS name of a Pod in its headless Service.
 inline std::string PodHost(std::string_view cluster, std::string_view ns, int32_t id) {
   return fmt::format("{}.{}.{}.svc", NodePodName(cluster, id),
                      IsDedicated(id) ? ControllerServiceName(cluster) : HeadlessServiceName(cluster), ns);
 }
-// Of all internal listeners.
+// Returns the name of the bootstrap Service that all internal listeners share.
 inline std::string BootstrapServiceName(std::string_view cluster) {
   return fmt::format("{}-bootstrap", cluster);
 }
-// Of one listener that is reached from outside, and of one broker on it.
+// Return the names of the Services of an external listener: its bootstrap Service, and one broker's Service.
 inline std::string ExternalBootstrapName(std::string_view cluster, std::string_view listener) {
   return fmt::format("{}-{}-bootstrap", cluster, listener);
 }

@@ -1,4 +1,4 @@
-// What nodes of a Cluster are called in sentences.
+// Names the nodes of a Cluster in messages for the user.
 #pragma once
 
 #include <fmt/format.h>
@@ -12,7 +12,7 @@
 namespace dohle::resources {
 
 inline std::string_view NodeKind(int32_t id) { return IsDedicated(id) ? "controller" : "broker"; }
-// "broker 3", "controller 1000".
+// Returns a text such as "broker 3" or "controller 1000".
 inline std::string NodeText(int32_t id) { return fmt::format("{} {}", NodeKind(id), id); }
 
 }  // namespace dohle::resources

@@ -75,7 +75,7 @@ Json ClaimAnnotations(const Subject& subject, const Member& member) {
   if (member.removal != Removal::kNone || member.marked)
     annotations[std::string(kRemovalAnnotation)] = TextOf(member.removal);
   if (subject.spec.storage.deletion_policy == api::DeletionPolicy::kRetain) {
-    // Argo CD takes what has the label of an application's name and no owner for a part of it, and prunes it.
+    // Argo CD would prune a retained claim, because it has an application's instance label and no owner.
     annotations["argocd.argoproj.io/compare-options"] = "IgnoreExtraneous";
     annotations["argocd.argoproj.io/sync-options"] = "Prune=false,Delete=false";
   }
@@ -104,7 +104,7 @@ std::vector<DesiredObject> BuildObjects(const Subject& subject, const ServiceFac
   std::vector<DesiredObject> built = BuildServices(subject);
   objects.insert(objects.end(), std::make_move_iterator(built.begin()), std::make_move_iterator(built.end()));
   objects.push_back(BuildPodDisruptionBudget(subject));
-  // Before the brokers, which wait for them.
+  // Controllers come first, because the brokers wait for them.
   std::vector<DesiredObject> controllers = BuildControllers(subject);
   objects.insert(objects.end(), std::make_move_iterator(controllers.begin()),
                  std::make_move_iterator(controllers.end()));

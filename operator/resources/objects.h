@@ -1,4 +1,5 @@
-// The other objects of a Cluster, and all of them together. Pure.
+// Builds the complete set of a Cluster's objects, and the individual objects that no other header covers. The
+// functions are pure and may be called on any thread.
 #pragma once
 
 #include <vector>
@@ -9,22 +10,26 @@
 
 namespace dohle::resources {
 
-// server.properties as it is now, for people and for Pods of older operators. No rights come with the
-// ServiceAccount, and no token.
+// Builds the ConfigMap with the current server.properties. It exists for users, and for Pods that an older
+// operator created.
 DesiredObject BuildConfigMap(const Subject& subject);
-// The same for good, under a name of its own: what Pods mount (pod_parts.h).
+// Builds an immutable ConfigMap with the same content, whose name contains a digest of that content. Pods
+// mount this one (see pod_parts.h).
 DesiredObject BuildPropertiesMap(const Subject& subject);
+// Builds the ServiceAccount of the Pods. It has no permissions, and its token is not mounted.
 DesiredObject BuildServiceAccount(const Subject& subject);
-// One broker may be away at a time; one that isn't ready may always go, as it serves nobody.
+// Builds a budget that allows one broker to be unavailable. A broker that is not ready may always be evicted,
+// because it serves no clients.
 DesiredObject BuildPodDisruptionBudget(const Subject& subject);
-// Owned by the Cluster only if its data is to go with it.
+// Builds the claim for one volume of a broker. The Cluster owns it only if storage.deletionPolicy is Delete.
 DesiredObject BuildClaim(const Subject& subject, const api::StorageVolume& volume, const Member& member);
 
-// What a claim says of the quorum and of its node.
+// Returns the annotations that record the quorum and the state of `member` on a claim.
 k8s::Json ClaimAnnotations(const Subject& subject, const Member& member);
+// Returns the progress of the removal that is recorded on a claim.
 Removal ReadRemoval(const k8s::ObjectMeta& claim);
 
-// In the order in which they are to be made.
+// Builds all objects of the Cluster, in the order in which they should be created.
 std::vector<DesiredObject> BuildObjects(const Subject& subject, const ServiceFactsByName& services);
 
 }  // namespace dohle::resources

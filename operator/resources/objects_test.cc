@@ -1,6 +1,6 @@
-// Whole Clusters to all of their objects, as text: testdata/NAME.yaml is what must come of NAME below. After
-// a change that is meant, DOHLE_UPDATE_GOLDEN=1 operator_resources_test writes the files anew: read the
-// difference.
+// Golden tests for the objects of complete Clusters. The objects of the case NAME must match
+// testdata/NAME.yaml. After an intended change, run DOHLE_UPDATE_GOLDEN=1 operator_resources_test to rewrite
+// the files, and review the diff.
 #include "operator/resources/objects.h"
 
 #include <gmock/gmock.h>
@@ -65,7 +65,7 @@ const std::vector<Case>& Cases() {
                    "podMetadata":{"labels":{"team":"x"},"annotations":{"a/b":"c"}},
                    "serviceMetadata":{"labels":{"l":"m"},"annotations":{"n":"o"}},
                    "terminationGracePeriodSeconds":30})"},
-      // The last one came later: it is no controller.
+      // A static quorum. The last broker was added later and has no controller role.
       {.name = "four_brokers",
        .spec =
            R"({"brokers":4,"listeners":[{"name":"internal"},{"name":"outside","port":9094,"type":"nodePort"}]})",
@@ -77,14 +77,14 @@ const std::vector<Case>& Cases() {
        .spec = R"({"brokers":3})",
        .addressing = Addressing::kPodIp,
        .quorum = {3, "AAAAAAAAQACAAAAAAAAAAQ"}},
-      // Of a quorum whose voters change: a founder, one that came later and leaves, one that is stopped.
+      // A dynamic quorum with an initial voter, a later broker that is being drained, and a stopped broker.
       {.name = "dynamic_quorum",
        .spec = R"({"brokers":3})",
        .quorum = {0, "AAAAAAAAQACAAAAAAAAAAQ", {0, 1, 2}, true},
        .members = {{.id = 0, .founder = true},
                    {.id = 3, .removal = Removal::kDraining},
                    {.id = 5, .runs = false, .marked = true}}},
-      // Voters of their own: a founder, one that came later, one that has left.
+      // Dedicated controllers: an initial voter, one that was added later, and one that has been removed.
       {.name = "dedicated_controllers",
        .spec = R"({"dedicatedControllers":{"replicas":3,"storage":{"size":"2Gi","storageClassName":"fast"},
                    "resources":{"limits":{"memory":"256Mi"}}},"podMetadata":{"labels":{"team":"x"}},
@@ -94,7 +94,7 @@ const std::vector<Case>& Cases() {
        .controllers = {{.id = 1000, .founder = true},
                        {.id = 1002},
                        {.id = 1003, .runs = false, .removal = Removal::kDone}}},
-      // As long as brokers vote, too.
+      // A migration to dedicated controllers, during which the brokers are still voters.
       {.name = "dedicated_without_kubernetes",
        .spec = R"({"dedicatedControllers":{"replicas":1}})",
        .addressing = Addressing::kPodIp,
@@ -106,7 +106,7 @@ const std::vector<Case>& Cases() {
   return kCases;
 }
 
-// What a Subject refers to.
+// Owns the objects that a Subject refers to.
 struct Built {
   explicit Built(const Case& from) {
     meta.name = {"kafka", "demo"};
@@ -148,7 +148,7 @@ std::string ReadFile(const std::string& path) {
   return {std::istreambuf_iterator<char>(in), {}};
 }
 
-TEST(ObjectsTest, AreAsInTestdata) {
+TEST(ObjectsTest, MatchGoldenFiles) {
   for (const Case& from : Cases()) {
     const Built built(from);
     const std::string path = std::string(DOHLE_TESTDATA) + "/" + from.name + ".yaml";
@@ -168,10 +168,10 @@ TEST(PodTest, WaitsForAddresses) {
             "Service demo-public-0 has no load balancer yet");
 }
 
-TEST(PodTest, TheRevisionChangesWithWhatNeedsARestart) {
+TEST(PodTest, RevisionChangesOnlyIfRestartIsNeeded) {
   const Built base(Cases()[0]);
-  EXPECT_EQ(base.Revision(),
-            "50cbe66bf86075bb");  // Pods without a record (made_of.h) are restarted when it changes
+  // If this value changes, Pods without a settings record (see made_of.h) are restarted.
+  EXPECT_EQ(base.Revision(), "50cbe66bf86075bb");
   const auto with = [](const std::string& spec) { return Built({.name = "", .spec = spec}).Revision(); };
   EXPECT_EQ(with("{}"), base.Revision());
   for (const char* spec :
@@ -190,7 +190,7 @@ TEST(PodTest, TheRevisionChangesWithWhatNeedsARestart) {
             node_port.Revision(0, {{"demo-outside-0", {.node_port = 2}}}));
 }
 
-TEST(PodTest, TheUserCantTakeTheOperatorsLabels) {
+TEST(PodTest, UserCannotOverrideOperatorLabels) {
   Built built(Cases()[0]);
   built.spec.pod_labels = {{std::string(kClusterLabel), "other"}};
   built.spec.pod_annotations = {{std::string(kRevisionAnnotation), "mine"}};
@@ -201,10 +201,10 @@ TEST(PodTest, TheUserCantTakeTheOperatorsLabels) {
 
 TEST(DigestTest, IsFnv1a) {
   EXPECT_EQ(Digest(""), "cbf29ce484222325");
-  EXPECT_EQ(Digest("foobar"), "85944171f73967e8");  // of the algorithm's published test vectors
+  EXPECT_EQ(Digest("foobar"), "85944171f73967e8");  // A published test vector of FNV-1a.
 }
 
-TEST(ServicesTest, ReadsFactsOfAnyJson) {
+TEST(ServicesTest, ReadsAssignedAddressesFromAnyJson) {
   const ServiceFacts facts = ReadServiceFacts(k8s::ReadJson(
       R"({"spec":{"ports":[{"nodePort":31000}]},"status":{"loadBalancer":{"ingress":[{"ip":"1.2.3.4"}]}}})"));
   EXPECT_EQ(facts.node_port, 31000);
@@ -217,7 +217,7 @@ TEST(ServicesTest, ReadsFactsOfAnyJson) {
   }
 }
 
-TEST(ServicesTest, TellsWhereClientsConnect) {
+TEST(ServicesTest, ReturnsBootstrapAddresses) {
   const auto bootstraps = [](const Built& built, const ServiceFactsByName& services,
                              const std::string& node) {
     std::vector<std::string> texts;
@@ -235,7 +235,7 @@ TEST(ServicesTest, TellsWhereClientsConnect) {
   EXPECT_THAT(bootstraps(Built(Cases()[1]), {}, ""), ElementsAre("localhost:9092", "localhost:9095"));
 }
 
-TEST(BrokerConfigTest, EscapesAsJavaReads) {
+TEST(BrokerConfigTest, EscapesForJavaProperties) {
   EXPECT_EQ(PropertiesLine("a.b", "c"), "a.b=c\n");
   EXPECT_EQ(PropertiesLine("a b=c:#!", " x = y "), "a\\ b\\=c\\:\\#\\!=\\ x = y \n");
   EXPECT_EQ(PropertiesLine("k", "a\\b\nc\td\re\ff"), "k=a\\\\b\\nc\\td\\re\\ff\n");
@@ -243,7 +243,7 @@ TEST(BrokerConfigTest, EscapesAsJavaReads) {
   EXPECT_EQ(PropertiesLine("k", "ä"), "k=ä\n");
 }
 
-TEST(BrokerConfigTest, TheUsersValuesAreOverDefaultsAndUnderWhatTheOperatorOwns) {
+TEST(BrokerConfigTest, UserValuesOverrideDefaultsButNotOperatorOwnedKeys) {
   Built built(Cases()[0]);
   built.spec.config = {
       {"default.replication.factor", "7"}, {"log.retention.ms", "5"}, {"process.roles", "broker"}};
@@ -251,7 +251,7 @@ TEST(BrokerConfigTest, TheUsersValuesAreOverDefaultsAndUnderWhatTheOperatorOwns)
   EXPECT_THAT(text, HasSubstr("default.replication.factor=7\n"));
   EXPECT_THAT(text, Not(HasSubstr("log.retention.ms"))) << "it is set while brokers run";
   EXPECT_THAT(text, HasSubstr("process.roles=broker,controller\n"));
-  // Paths come by arguments.
+  // Paths are passed as arguments of the container.
   EXPECT_THAT(text, Not(HasSubstr(std::string(kDataMountPath))));
 }
 

@@ -1,18 +1,20 @@
-// What the operator was started with that its objects depend on. Plain data.
+// The operator's settings that affect the objects that it builds.
 #pragma once
 
 #include <string>
 
 namespace dohle::resources {
 
-// Where the brokers listen, and what internal listeners tell clients to connect to.
+// Selects the address that brokers bind to, and the address that internal listeners advertise.
 enum class Addressing {
-  kDns,    // on Kubernetes: all addresses of the Pod; its name in the headless Service
-  kPodIp,  // without it: the Pod's own loopback address, as all share one machine
+  // On Kubernetes, brokers bind to all addresses and advertise their name in the headless Service.
+  kDns,
+  // In local mode, all Pods share one machine, so each broker uses its Pod's own loopback address.
+  kPodIp,
 };
 
 struct Options {
-  std::string broker_image = "dohle-broker:latest";  // of Clusters that name none
+  std::string broker_image = "dohle-broker:latest";  // The image for Clusters that name none.
   Addressing addressing = Addressing::kDns;
 };
 

@@ -30,7 +30,8 @@ Json Environment(const Subject& subject, int32_t id) {
   return variables;
 }
 
-// What differs from broker to broker, and what names paths. The kubelet fills in $(...).
+// Returns the arguments of the container, which carry the properties that differ between brokers or contain
+// paths. The kubelet expands the $(...) references.
 Json Arguments(const Subject& subject, const Member& member, const std::string& advertised) {
   const int32_t id = member.id;
   const bool own_address = subject.options.addressing == Addressing::kPodIp;
@@ -82,7 +83,7 @@ Json Ports(const api::ClusterSpec& spec, bool controller) {
   return ports;
 }
 
-// In a Pod's list of volumes; users name theirs as they like.
+// Returns the volume's name in the Pod. The prefix prevents collisions with the operator's own volumes.
 std::string PodVolumeName(const api::StorageVolume& volume) { return "volume-" + volume.name; }
 
 Json Mounts(const api::ClusterSpec& spec) {
@@ -107,7 +108,8 @@ Json Volumes(const Subject& subject, int32_t id) {
   return volumes;
 }
 
-// Asks for as much as the broker, which costs nothing: the two never run at the same time.
+// Returns the init container that waits for the rack. It requests the same resources as the broker, which
+// costs nothing, because the two containers never run at the same time.
 Json RackContainer(const Subject& subject) {
   const api::ClusterSpec& spec = subject.spec;
   return {{"name", "rack"},

@@ -1,13 +1,16 @@
-// The Pod of one broker. Pure.
+// Builds the Pod of one broker. The function is pure and may be called on any thread.
 //
-// It runs as nobody, on a read-only root, without capabilities and without a token of the API server, under
-// the runtime's default seccomp profile: what the "restricted" Pod security standard asks.
+// The Pod meets the "restricted" Pod Security Standard. It runs as a non-root user with a read-only root file
+// system, no capabilities, no API token and the runtime's default seccomp profile.
 //
-// The startup probe asks /readyz each second: a broker is ready a second after it serves, and one that
-// recovers its logs is left an hour for it. With a rack an init container waits until the operator, which may
-// read nodes, has annotated the Pod with what the node's label says; the Pod itself needs no rights for it.
-// There is no preStop: SIGTERM lets a broker hand over and stop in order, clients follow by themselves, and a
-// pause before it would only keep partitions away for longer.
+// The startup probe polls /readyz every second, so a broker becomes ready within a second of serving. It
+// allows up to an hour for log recovery.
+//
+// With rack awareness, an init container waits until the operator has copied the node's rack label to an
+// annotation of the Pod. The Pod therefore needs no permission to read Nodes.
+//
+// There is no preStop hook. On SIGTERM, a broker hands over its leaderships and shuts down cleanly, and
+// clients find the new leaders themselves. A delay before the signal would only prolong the restart.
 #pragma once
 
 #include <cstdint>
@@ -20,9 +23,12 @@
 
 namespace dohle::resources {
 
-// With two annotations: what is asked for (made_of.h), by which it is restarted, and the revision, a digest
-// of the Pod's spec and of server.properties, by which Pods of older templates are known. Labels and
-// annotations are in neither, as they change without a restart.
+// Builds the Pod with two annotations. kMadeOfAnnotation records its settings and determines when it is
+// restarted (see made_of.h). kRevisionAnnotation is a digest of the Pod's spec and of server.properties, and
+// identifies Pods that were built from an older template. Neither covers labels and annotations, because
+// those can change without a restart.
+//
+// Sets `blocked_by` in the result if an advertised address is not known yet.
 DesiredObject BuildPod(const Subject& subject, const Member& member, const ServiceFactsByName& services);
 
 }  // namespace dohle::resources

@@ -14,7 +14,7 @@ namespace {
 using k8s::Json;
 
 constexpr std::string_view kConfigVolume = "config";
-constexpr int kUser = 65532;  // as in the image
+constexpr int kUser = 65532;  // The user id in the image.
 constexpr int kStartupPeriodSeconds = 1;
 constexpr int kStartupFailures = 3600;
 constexpr int kAntiAffinityWeight = 100;
@@ -45,7 +45,7 @@ Json DefaultSpread(const Subject& subject, std::string_view component) {
 }
 
 std::string RevisionOf(const Subject& subject, const Json& spec) {
-  // Whoever wants all brokers restarted changes it.
+  // Users change this annotation to restart all brokers.
   const std::string asked_roll(subject.meta.Annotation(kRollAnnotation));
   return Digest(k8s::WriteJson(spec) + ServerProperties(subject) + asked_roll);
 }
@@ -75,7 +75,7 @@ Json ContainerSecurity() {
           {"capabilities", {{"drop", Json::array({"ALL"})}}}};
 }
 
-// hostname and subdomain give it its name in the headless Service.
+// The fields hostname and subdomain give the Pod its DNS name in the headless Service.
 Json PodFrame(const Subject& subject, const std::string& name, const std::string& service) {
   return {{"hostname", name},
           {"subdomain", service},
@@ -130,10 +130,12 @@ void CompletePod(const Subject& subject, Json spec, const Json& made_of, Json* p
   Json& annotations = metadata["annotations"] = Json::object();
   AddPairs(subject.spec.pod_labels, metadata["labels"]);
   AddPairs(subject.spec.pod_annotations, annotations);
-  NoteWhatIsAsked(pod);  // of its metadata alone: for the rest it is restarted
+  // The digest covers only the metadata, because any other change requires a restart.
+  NoteWhatIsAsked(pod);
   annotations[std::string(kRevisionAnnotation)] = RevisionOf(subject, spec);
   annotations[std::string(kMadeOfAnnotation)] = k8s::WriteJson(made_of);
-  // The Cluster's status can say why a container ended. The revision is taken: nobody is restarted for it.
+  // This policy lets the Cluster's status explain why a container exited. It is added after the revision has
+  // been computed, so that it does not cause restarts.
   for (Json& container : spec["containers"]) container["terminationMessagePolicy"] = "FallbackToLogsOnError";
   (*pod)["spec"] = std::move(spec);
 }

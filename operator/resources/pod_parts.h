@@ -1,4 +1,5 @@
-// What the Pods of brokers and of dedicated controllers have in common. Pure.
+// The parts that the Pods of brokers and of dedicated controllers have in common. The functions are pure and
+// may be called on any thread.
 #pragma once
 
 #include <string>
@@ -9,33 +10,39 @@
 
 namespace dohle::resources {
 
-// A variable of a container with a field of its Pod.
+// Returns an environment variable whose value is the Pod's field at `path` (downward API).
 k8s::Json FromField(std::string_view name, std::string_view path);
+// Returns spec.image, or the operator's default image if that is empty.
 std::string ImageOf(const Subject& subject);
-// livenessProbe, readinessProbe and startupProbe of a container, at its port "metrics".
+// Adds the liveness, readiness and startup probes to `container`. They use its port "metrics".
 void AddProbes(const api::ClusterSpec& spec, k8s::Json& container);
 k8s::Json ContainerSecurity();
-// What a Pod's spec says whatever runs in it; `name` is that of the Pod, in the headless Service `service`.
+// Returns a Pod spec without containers and volumes. The Pod gets the host name `name` in the headless
+// Service `service`.
 k8s::Json PodFrame(const Subject& subject, const std::string& name, const std::string& service);
-// Affinity, tolerations and the like. By default those of one component prefer nodes without another one.
+// Adds the affinity, the tolerations and the other scheduling fields to the Pod spec `pod`. By default, a Pod
+// prefers nodes that run no other Pod of the same `component`.
 void AddScheduling(const Subject& subject, std::string_view component, k8s::Json& pod);
-// The ConfigMap with the server.properties that Pods are made with now. Each content has its own, so that a
-// container that restarts has the file of its Pod, and a mistake stays with those that were restarted for it;
-// and kubelets, which keep what they know of a ConfigMap for a while, never start a Pod with an older one.
+// Returns the name of the ConfigMap with the server.properties for new Pods. Each version of the file has its
+// own ConfigMap, for three reasons. A restarted container sees the file that its Pod was created with. A bad
+// setting affects only the Pods that were recreated with it. And the kubelet's cache of ConfigMaps cannot
+// start a new Pod with an old file.
 std::string PropertiesMapName(const Subject& subject);
-// The volume "config" with it.
+// Returns the volume "config", which refers to that ConfigMap.
 k8s::Json ConfigVolume(const Subject& subject);
-// The ConfigMap that a Pod as it is has there; "" if it has none.
+// Returns the name of the ConfigMap in the volume "config" of an existing Pod, or an empty string.
 std::string PropertiesMapOf(const k8s::Json& pod);
-// The Pod gets this spec with its revision, what it is made of, and the labels and annotations that the user
-// asks for.
+// Sets the spec of `pod`. Also adds the user's labels and annotations, the revision, and the settings record
+// `made_of`.
 void CompletePod(const Subject& subject, k8s::Json spec, const k8s::Json& made_of, k8s::Json* pod);
 
-// 64-bit FNV-1a as 16 hexadecimal digits: the same in every build and on every machine.
+// Returns the 64-bit FNV-1a hash as 16 hexadecimal digits. It is the same in every build and on every
+// machine.
 std::string Digest(std::string_view text);
 
-// An annotation that changes with all the rest. Without it nobody would notice that something isn't asked for
-// any more: what an object has too much isn't a difference, as others may have put it there.
+// Adds an annotation with a digest of `object`, so that the operator notices when a field is removed from the
+// desired object. A comparison alone would miss that. It ignores extra fields in the stored object, because
+// other controllers may have added them.
 void NoteWhatIsAsked(k8s::Json* object);
 
 }  // namespace dohle::resources

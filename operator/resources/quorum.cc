@@ -24,7 +24,7 @@ int Nibble(char c) {
   return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
 }
 
-// The bytes of an RFC 4122 text; of anything else, what it amounts to.
+// Returns the bytes of a UUID in RFC 4122 format. Any other text is hashed to 16 bytes.
 std::array<uint8_t, 16> BytesOf(std::string_view uid) {
   std::array<uint8_t, 16> bytes{};
   size_t nibbles = 0;
@@ -50,14 +50,15 @@ std::array<uint8_t, 16> BytesOf(std::string_view uid) {
 Uuid IdFrom(std::string_view text) {
   std::array<uint8_t, 16> bytes = BytesOf(text);
   std::optional<Uuid> id = Uuid::FromRandom(bytes);
-  if (!id) {  // it would look like an option, or is reserved
+  if (!id) {  // The id is reserved, or starts with a dash and would look like an option.
     bytes[0] ^= 0x80;
     id = Uuid::FromRandom(bytes);
   }
   return id.value_or(Uuid(1, 1000));
 }
 
-// One hash from another start for each half: they must differ between any two nodes and clusters.
+// Hashes `text` with the seed `start`. A directory id consists of two such hashes with different seeds,
+// because it must differ between any two nodes and clusters.
 uint64_t Hash(std::string_view text, uint64_t start) {
   uint64_t hash = start;
   for (const char c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
@@ -71,8 +72,8 @@ bool Quorum::IsFounder(int32_t id) const {
 }
 
 int32_t VotersAmong(int32_t brokers) {
-  constexpr int32_t kForThree = 3;  // one may be away
-  constexpr int32_t kForFive = 7;   // one may be restarted and another lost
+  constexpr int32_t kForThree = 3;  // Three voters tolerate one failure.
+  constexpr int32_t kForFive = 7;   // Five voters tolerate one failure during a restart.
   return brokers >= kForFive ? 5 : brokers >= kForThree ? 3 : 1;
 }
 

@@ -1,21 +1,24 @@
-// The metadata quorum of a Cluster: what its data says of it. Pure.
+// The configuration of a Cluster's metadata quorum, and the annotations that store it. The functions are pure
+// and may be called on any thread.
 //
-// A Cluster is made with a quorum whose voters may change (KIP-853): every broker is a controller too, some
-// of them vote (reconcile/cluster/voters.h chooses which), the others follow. The first voters are settled
-// when its first claims are made: those claims are the founders', whose brokers format themselves as voters.
-// Once the quorum has answered, its claims say that it is formed, and a claim that is made later is never a
-// founder's, not even in the place of one: a voter that has lost its memory mustn't vote under its old name.
+// A new Cluster has a dynamic quorum (KIP-853). Every broker also has the controller role. Some brokers are
+// voters, as chosen by reconcile/cluster/voters.h, and the others are observers.
 //
-// Every claim says in annotations which quorum its data belongs to, as it is what outlives the Cluster: a
-// Cluster that comes back finds its id.
+// The initial voters ("founders") are fixed when the first claims are created, and the nodes with those
+// claims format their storage as voters. Once the quorum has responded, the claims record that it is formed.
+// A claim that is created later never belongs to an initial voter, even if it replaces such a claim. A voter
+// that has lost its data must not vote again under its old identity.
 //
-// With dedicated controllers (spec.dedicatedControllers) those vote, and brokers are brokers only: from the
-// start, or from when no broker votes any more. The claims say so then, as a broker that votes must not come
-// back without being a controller.
+// The annotations are on the claims, because claims outlive the Cluster. A recreated Cluster finds its
+// cluster id there.
 //
-// Older Clusters of several brokers have static voters (controller.quorum.voters, kraft.version 0): the
-// brokers with the lowest ids. Older ones of one broker have no such annotations: it formats itself and is a
-// quorum of its own.
+// With spec.dedicatedControllers, only the dedicated controllers are voters. The brokers have no controller
+// role, either from the start or from the time at which no broker is a voter any more. The claims record that
+// state, because a broker that is still a voter must not restart without the controller role.
+//
+// Clusters that an older operator created differ. If they have several brokers, they have a static quorum
+// (controller.quorum.voters, kraft.version 0) of the brokers with the lowest ids. If they have one broker,
+// their claims have no annotations, and the broker formats itself as a standalone quorum.
 #pragma once
 
 #include <cstdint>
@@ -31,16 +34,16 @@
 namespace dohle::resources {
 
 struct Quorum {
-  int32_t controllers = 0;        // static: brokers 0 to controllers - 1
-  std::string cluster_id;         // Kafka's; "" if the one broker chooses it
-  std::vector<int32_t> founders;  // dynamic: who voted first; by id, never empty
-  bool formed = false;            // dynamic: it has been there
-  bool dedicated = false;         // dynamic: brokers are no controllers
-  bool dedicated_said = false;    // claims say whether they are, and go on to do so
+  int32_t controllers = 0;        // In a static quorum, brokers 0 to controllers - 1 vote. Otherwise 0.
+  std::string cluster_id;         // Kafka's cluster id. Empty if a standalone broker chooses it.
+  std::vector<int32_t> founders;  // The sorted ids of the initial voters. Empty unless the quorum is dynamic.
+  bool formed = false;            // True once the dynamic quorum has responded.
+  bool dedicated = false;         // True if the brokers have no controller role.
+  bool dedicated_said = false;    // True if the claims record `dedicated` even when it is false.
 
   bool dynamic() const { return !founders.empty(); }
   bool standalone() const { return controllers == 0 && !dynamic(); }
-  // Whether that broker is a controller too.
+  // Returns true if the node `id` has the controller role.
   bool IsController(int32_t id) const {
     return dynamic() ? !dedicated || id >= api::kFirstControllerId : id < controllers;
   }
@@ -48,21 +51,24 @@ struct Quorum {
   friend bool operator==(const Quorum&, const Quorum&) = default;
 };
 
-// How many brokers of so many vote: 1 of 1 and 2, 3 up to 6, then 5.
+// Returns the default number of voters: 1 for up to 2 brokers, 3 for up to 6 brokers, and otherwise 5.
 int32_t VotersAmong(int32_t brokers);
 
-// For a new Cluster: so many nodes from `first` on are its founders. Its id comes of the Cluster's uid.
+// Returns the dynamic quorum of a new Cluster. Its initial voters are `voters` consecutive node ids that
+// start at `first`. The cluster id is derived from the Cluster's uid.
 Quorum NewQuorum(const std::string& cluster_uid, int32_t voters, int32_t first = 0);
 
-// What annotations of a claim say; nothing if they don't.
+// Reads the quorum from the annotations of a claim. Returns nothing if they are missing or invalid.
 std::optional<Quorum> ReadQuorum(const k8s::ObjectMeta& claim);
-// Not for one that is standalone.
+// Returns the annotations that record `quorum` on a claim. The quorum must not be standalone.
 k8s::Json QuorumAnnotations(const Quorum& quorum);
 
-// The directory id with which a founder formats its metadata directory.
+// Returns the directory id with which an initial voter formats its metadata directory. It is deterministic,
+// so that all initial voters know each other's ids in advance.
 std::string FounderDirectory(const std::string& cluster_id, int32_t id);
 
-// "0,2,5" to ids and back; what is no id is left out.
+// Convert between node ids and a text such as "0,2,5". ParseIds() skips entries that are not valid ids of
+// brokers or dedicated controllers.
 std::vector<int32_t> ParseIds(std::string_view text);
 std::string IdsText(const std::vector<int32_t>& ids);
 

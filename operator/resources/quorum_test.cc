@@ -15,14 +15,14 @@ namespace {
 
 constexpr char kUid[] = "0f0e0d0c-0b0a-4908-8706-050403020100";
 
-TEST(QuorumTest, OneThreeOrFiveVote) {
+TEST(QuorumTest, ChoosesOneThreeOrFiveVoters) {
   const std::vector<int32_t> voters = {1, 1, 3, 3, 3, 3, 5, 5};
   for (int32_t brokers = 1; brokers <= 8; ++brokers)
     EXPECT_EQ(VotersAmong(brokers), voters[static_cast<size_t>(brokers - 1)]) << brokers;
   EXPECT_EQ(VotersAmong(100), 5);
 }
 
-TEST(QuorumTest, ANewOneIsDynamicAndAllAreControllers) {
+TEST(QuorumTest, NewQuorumIsDynamicAndAllBrokersAreControllers) {
   const Quorum quorum = NewQuorum(kUid, 3);
   EXPECT_EQ(quorum.founders, (std::vector<int32_t>{0, 1, 2}));
   EXPECT_TRUE(quorum.dynamic() && !quorum.standalone() && !quorum.formed);
@@ -33,7 +33,7 @@ TEST(QuorumTest, ANewOneIsDynamicAndAllAreControllers) {
   EXPECT_TRUE(Quorum{}.standalone());
 }
 
-TEST(QuorumTest, EachFounderHasADirectoryOfItsOwn) {
+TEST(QuorumTest, InitialVotersHaveDistinctDirectoryIds) {
   std::set<std::string> seen;
   for (const char* cluster : {"Dw4NDAsKSQiHBgUEAwIBAA", "Dw4NDAsKSQiHBgUEAwIBAQ"}) {
     for (int32_t id = 0; id < 100; ++id) {
@@ -42,7 +42,7 @@ TEST(QuorumTest, EachFounderHasADirectoryOfItsOwn) {
       EXPECT_TRUE(seen.insert(directory).second) << directory;
     }
   }
-  // The same in every build: a founder that starts again before it is formatted has it still.
+  // The id must be the same in every build, because an initial voter may restart before it is formatted.
   EXPECT_EQ(FounderDirectory("Dw4NDAsKSQiHBgUEAwIBAA", 0), "x_jL2o_sRJCFLyumb83YHQ");
 }
 
@@ -54,10 +54,10 @@ TEST(QuorumTest, IdsAreReadAndWritten) {
   EXPECT_EQ(IdsText({0, 2, 17}), "0,2,17");
 }
 
-TEST(QuorumTest, TheIdIsTheUidsBytes) {
+TEST(QuorumTest, ClusterIdIsDerivedFromUid) {
   EXPECT_EQ(NewQuorum(kUid, 3).cluster_id, "Dw4NDAsKSQiHBgUEAwIBAA");
   EXPECT_NE(NewQuorum("0f0e0d0c-0b0a-4908-8706-050403020101", 3).cluster_id, "Dw4NDAsKSQiHBgUEAwIBAA");
-  // One that would begin with a dash, reserved ones, and what is no uid.
+  // These uids would give an id with a leading dash or a reserved id, or they are not UUIDs at all.
   for (const char* uid : {"f8000000-0000-4000-8000-000000000000", "00000000-0000-0000-0000-000000000000", "",
                           "x", "0f0e0d0c-0b0a-4908-8706-05040302010000"}) {
     const std::string id = NewQuorum(uid, 3).cluster_id;
@@ -66,7 +66,7 @@ TEST(QuorumTest, TheIdIsTheUidsBytes) {
   }
 }
 
-TEST(QuorumTest, ReadsBackFromAClaimAndNothingElse) {
+TEST(QuorumTest, RoundTripsThroughAnnotationsAndRejectsInvalidOnes) {
   const auto read = [](const k8s::Json& annotations) {
     const k8s::Json claim = {{"metadata", {{"name", "c"}, {"namespace", "n"}, {"annotations", annotations}}}};
     return ReadQuorum(*k8s::ReadMeta(claim));

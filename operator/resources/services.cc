@@ -19,7 +19,7 @@ using k8s::Json;
 
 bool Local(const Subject& subject) { return subject.options.addressing == Addressing::kPodIp; }
 
-// Without Kubernetes there is no outside: this machine reaches every broker by its own address.
+// Local mode needs no external Services, because every broker is reachable at its own address.
 bool External(const Subject& subject, const Listener& listener) {
   return !Local(subject) && listener.type != ListenerType::kInternal;
 }
@@ -53,7 +53,7 @@ DesiredObject HeadlessService(const Subject& subject) {
   }
   ports.push_back(
       {{"name", "metrics"}, {"port", api::kMetricsPort}, {"targetPort", "metrics"}, {"protocol", "TCP"}});
-  // Brokers find each other before they are ready.
+  // Brokers must resolve each other's names before they are ready.
   return Service(subject, HeadlessServiceName(subject.name()),
                  {{"type", "ClusterIP"},
                   {"clusterIP", "None"},
@@ -67,7 +67,7 @@ DesiredObject BootstrapService(const Subject& subject) {
   for (const Listener& listener : subject.spec.listeners) {
     if (External(subject, listener)) continue;
     ports.push_back(Port(listener));
-    // The node is this machine: bootstrap servers are at its localhost, at the listeners' own ports.
+    // In local mode, the node port makes the bootstrap address available on localhost at the listener's port.
     if (Local(subject)) ports.back()["nodePort"] = listener.port;
   }
   return Service(subject, BootstrapServiceName(subject.name()),
@@ -89,7 +89,8 @@ void AddExternalServices(const Subject& subject, const Listener& listener, std::
     const int32_t id = member.id;
     Json selector = SelectorLabels(subject);
     selector[std::string(kBrokerIdLabel)] = fmt::format("{}", id);
-    // A broker that isn't ready is still the only one to ask for what it leads.
+    // Route to the broker even if it is not ready, because no other broker can serve the partitions that it
+    // leads.
     DesiredObject service = Service(subject, ExternalBrokerName(subject.name(), listener.name, id),
                                     {{"type", type},
                                      {"externalTrafficPolicy", "Local"},
@@ -111,7 +112,8 @@ std::string Replace(std::string text,
   return text;
 }
 
-// IPv6 addresses stand in brackets; those that the kubelet fills in may be some, and others do no harm.
+// Encloses an IPv6 address in brackets. An address that the kubelet expands may be IPv6, so it always gets
+// brackets, which are harmless around an IPv4 address.
 std::string Bracketed(const std::string& host) {
   const bool filled_in = host == "$(NODE_IP)" || host == "$(POD_IP)";
   return (filled_in || host.find(':') != std::string::npos) && !host.starts_with('[') ? "[" + host + "]"
@@ -119,7 +121,7 @@ std::string Bracketed(const std::string& host) {
 }
 
 struct Address {
-  std::string host, port;  // "" = not known yet
+  std::string host, port;  // Empty if not known yet.
 };
 
 Address DefaultAddress(const Subject& subject, const Listener& listener, const ServiceFacts& facts) {

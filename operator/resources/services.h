@@ -1,14 +1,17 @@
-// The Services of a Cluster, and the addresses that come of them. Pure.
+// Builds the Services of a Cluster, and derives the addresses that clients use. The functions are pure and
+// may be called on any thread.
 //
-// Internal listeners share a bootstrap Service, and brokers are reached by their names in the headless one. A
-// listener for the outside has a bootstrap Service of its own and one Service for each broker, as clients
-// must reach each broker by itself.
+// All internal listeners share one bootstrap Service, and clients reach each broker by its name in the
+// headless Service. An external listener has its own bootstrap Service and one Service for each broker,
+// because Kafka clients must reach every broker individually.
 //
-// nodePort: the Service of a broker has externalTrafficPolicy Local, so that clients' addresses stay what
-// they are and no node forwards to another; clients are told the address of the node that the broker runs on
-// (status.hostIP) and the Service's node port. The bootstrap Service is reached on every node.
-// loadBalancer: clients are told the address that the balancer of the broker's Service was given.
-// Node ports and balancers are known only after the Services are there: until then Pods wait (blocked_by).
+// For the type nodePort, a broker advertises the address of its node (status.hostIP) and the node port of its
+// Service. That Service has externalTrafficPolicy Local, which preserves the clients' addresses and avoids
+// forwarding between nodes. The bootstrap Service is reachable on every node. For the type loadBalancer, a
+// broker advertises the address of its Service's load balancer.
+//
+// Kubernetes assigns node ports and load balancers only after the Services exist. Until then, the Pods cannot
+// be created (see DesiredObject::blocked_by).
 #pragma once
 
 #include <cstdint>
@@ -21,25 +24,25 @@
 
 namespace dohle::resources {
 
-// What was chosen for a Service of type NodePort or LoadBalancer.
+// The addresses that Kubernetes has assigned to a Service of type NodePort or LoadBalancer.
 struct ServiceFacts {
-  int32_t node_port = 0;      // of its first port; 0 = not chosen yet
-  std::string load_balancer;  // host or address; "" = none yet
+  int32_t node_port = 0;      // The node port of the first port, or 0 if it is not assigned yet.
+  std::string load_balancer;  // A host name or an IP address. Empty if it is not assigned yet.
 };
 using ServiceFactsByName = std::map<std::string, ServiceFacts>;
 
-// From a Service as it is stored, whatever is in it.
+// Reads the assigned addresses from a stored Service. Missing or malformed fields are treated as unassigned.
 ServiceFacts ReadServiceFacts(const k8s::Json& service);
 
 std::vector<DesiredObject> BuildServices(const Subject& subject);
 
-// advertised.listeners of a broker, with $(POD_NAME), $(POD_IP) and $(NODE_IP) for the kubelet to fill in.
-// Sets `blocked_by` if an address isn't known yet.
+// Returns advertised.listeners for the broker `id`. The result may contain $(POD_NAME), $(POD_IP) and
+// $(NODE_IP), which the kubelet expands. Sets `*blocked_by` if an address is not known yet.
 std::string AdvertisedListeners(const Subject& subject, int32_t id, const ServiceFactsByName& services,
                                 std::string* blocked_by);
 
-// What clients take as bootstrap.servers, as far as it is known; listeners of which it isn't have "".
-// `node_address`: that of a node with a broker, or "".
+// Returns the bootstrap address of each listener, which is empty if it is not known yet. `node_address` is
+// the address of any node that runs a broker, or empty if there is none.
 std::vector<api::ListenerStatus> ListenerAddresses(const Subject& subject, const ServiceFactsByName& services,
                                                    const std::string& node_address);
 

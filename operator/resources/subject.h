@@ -1,4 +1,5 @@
-// The Cluster that objects are built for, and what all of its objects have. Pure.
+// The input for building a Cluster's objects, and the labels and metadata that all of them share. The
+// functions are pure and may be called on any thread.
 #pragma once
 
 #include <cstdint>
@@ -16,16 +17,18 @@
 
 namespace dohle::resources {
 
-// The references outlive it.
+// The Cluster for which objects are built. The referenced objects must outlive this struct.
 struct Subject {
   const k8s::ObjectMeta& meta;
-  const api::ClusterSpec& spec;  // without faults (api::DecodeClusterSpec)
+  const api::ClusterSpec& spec;  // The spec must have been decoded without errors.
   const Options& options;
   Quorum quorum = {};
-  std::vector<Member> members = {};      // by id; none: as a new Cluster of spec.brokers has them
-  std::vector<Member> controllers = {};  // dedicated ones; likewise, if there are no members
+  // The brokers, sorted by id. If empty, MembersOf() assumes a new Cluster with spec.brokers brokers.
+  std::vector<Member> members = {};
+  // The dedicated controllers. If this and `members` are empty, ControllersOf() derives them from the spec.
+  std::vector<Member> controllers = {};
 
-  // Nodes are known on Kubernetes only.
+  // Returns true if brokers get a rack. Racks come from node labels, so local mode has none.
   bool has_racks() const {
     return spec.rack_topology_key.has_value() && options.addressing == Addressing::kDns;
   }
@@ -33,28 +36,31 @@ struct Subject {
   const std::string& ns() const { return meta.name.ns; }
 };
 
+// Return the brokers and the dedicated controllers of the Cluster.
 std::vector<Member> MembersOf(const Subject& subject);
 std::vector<Member> ControllersOf(const Subject& subject);
 
-// Also those that are away for a while: until they are back fewer others may be evicted. A number, as
-// Kubernetes takes the whole of a share from the Cluster's scale, which counts other Pods.
+// Counts the members that have not been removed, for a PodDisruptionBudget. Members that are temporarily
+// stopped count too, so that fewer others can be evicted meanwhile. The budgets need an absolute number,
+// because Kubernetes would compute a percentage from the Cluster's scale subresource, which counts other
+// Pods.
 int32_t CountStaying(const std::vector<Member>& members);
 
 enum class Ownership {
-  kOwned,            // goes when the Cluster goes
-  kOutlivesCluster,  // belongs to nobody
+  kOwned,            // The object is deleted with the Cluster.
+  kOutlivesCluster,  // The object has no owner reference.
 };
 
-// apiVersion, kind and metadata with the recommended labels.
+// Returns an object that has only apiVersion, kind and metadata, including the recommended labels.
 k8s::Json Skeleton(const Subject& subject, const k8s::Resource& resource, const std::string& name,
                    Ownership ownership = Ownership::kOwned, std::string_view component = kBrokerComponent);
-// What the Pods of the Cluster's brokers, or its dedicated controllers, have and no others.
+// Returns the labels that select exactly the Pods of one component of the Cluster.
 k8s::Json SelectorLabels(const Subject& subject, std::string_view component = kBrokerComponent);
-// "a=b,c=d", as in queries and in the scale subresource's status.
+// Returns the brokers' selector as "a=b,c=d", which is the form for queries and for the scale subresource.
 std::string SelectorText(const Subject& subject);
-// Adds to an object; a key that is there already stays as it is.
+// Adds `pairs` to the JSON object `object`. Existing keys keep their values.
 void AddPairs(const api::StringPairs& pairs, k8s::Json& object);
-// A RawJson as JSON; `fallback` if it isn't set.
+// Parses `raw`. Returns `fallback` if it is empty or is not valid JSON.
 k8s::Json ParsedOr(const api::RawJson& raw, k8s::Json fallback);
 
 }  // namespace dohle::resources
