@@ -1,4 +1,4 @@
-# What `kubectl dohle` says and does.
+# The commands and the output of `kubectl dohle`.
 dohle_library(operator_plugin
   SRCS plugin.cc plugin_command.cc plugin_text.cc
   DEPS k8s operator_resources nlohmann_json::nlohmann_json)

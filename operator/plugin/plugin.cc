@@ -26,7 +26,8 @@ constexpr std::array<const k8s::Resource*, 6> kReported = {
 
 std::string Joined(const std::set<std::string>& words) { return fmt::format("{}", fmt::join(words, ",")); }
 
-// The fenced brokers after the command; nothing if it can't be said.
+// Returns the set of fenced brokers after `command`, given the annotation's previous value. Unfencing single
+// brokers fails while all are fenced, because the annotation cannot express the result.
 StatusOr<std::set<std::string>> Fenced(const PluginCommand& command, std::string_view before) {
   const std::vector<std::string_view> named = NonEmptyParts(before);
   std::set<std::string> fenced(named.begin(), named.end());
@@ -46,7 +47,7 @@ StatusOr<std::set<std::string>> Fenced(const PluginCommand& command, std::string
 
 Json Annotate(std::string_view key, const std::string& value) {
   Json annotations = Json::object();
-  // A merge patch takes a null as "remove".
+  // In a merge patch, null removes the key.
   annotations[std::string(key)] = value.empty() ? Json() : Json(value);
   return {{"metadata", {{"annotations", std::move(annotations)}}}};
 }
@@ -80,7 +81,7 @@ StatusOr<Change> ChangeFor(const PluginCommand& command, const k8s::ObjectMeta& 
                 fmt::format("{}: fenced brokers: {}\n", name, fenced.empty() ? "none" : Joined(fenced))};
 }
 
-// All pages. `keep` says which of them.
+// Lists the objects of all pages.
 env::Task<StatusOr<std::vector<Json>>> ListAll(k8s::Client* client, k8s::Resource resource,
                                                k8s::ListOptions options) {
   std::vector<Json> all;
@@ -156,7 +157,7 @@ std::vector<std::string> LogsArguments(const PluginCommand& command, const std::
   if (!command.context.empty()) arguments.insert(arguments.end(), {"--context", command.context});
   if (command.follow) arguments.emplace_back("--follow");
   if (command.brokers.empty()) {
-    // A broker that hasn't started has no log, which is no reason to keep the others' back.
+    // A broker that has not started has no log. --ignore-errors still shows the logs of the others.
     arguments.insert(arguments.end(),
                      {"--prefix", "--tail=-1", "--max-log-requests=100", "--ignore-errors", "--selector",
                       fmt::format("{}={}", resources::kClusterLabel, command.cluster)});

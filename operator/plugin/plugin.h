@@ -1,5 +1,5 @@
-// What kubectl-dohle does at the API server: reads, and changes a Cluster's annotations and spec; the
-// operator acts on them. One executor.
+// Executes the commands of kubectl-dohle against the API server. The plugin only reads objects and changes a
+// Cluster's annotations or spec. The operator then acts on these changes.
 #pragma once
 
 #include <cstdint>
@@ -13,12 +13,13 @@
 
 namespace dohle::plugin {
 
-// Returns what is to be printed. `ns` is where the Cluster is; `client` outlives the task. kNotFound: no such
-// Cluster. Not for logs, which kubectl itself shows (LogsArguments), help and version.
+// Executes `command` for a Cluster in the namespace `ns`, and returns the text to print. Returns kNotFound if
+// the Cluster does not exist. The caller must handle the actions kLogs, kHelp and kVersion itself. The task
+// must run on the executor of `client`, and `client` must outlive it.
 env::Task<StatusOr<std::string>> RunPlugin(k8s::Client* client, PluginCommand command, std::string ns,
                                            int64_t now_ms);
 
-// What kubectl is to be run with to show the logs.
+// Returns the arguments with which kubectl shows the logs that `command` requests.
 std::vector<std::string> LogsArguments(const PluginCommand& command, const std::string& ns);
 
 }  // namespace dohle::plugin

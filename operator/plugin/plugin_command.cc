@@ -8,7 +8,7 @@ namespace {
 
 using Action = PluginCommand::Action;
 
-// What stands behind the Cluster's name.
+// The arguments that follow the Cluster's name.
 enum class Rest { kNothing, kBrokers, kOneBrokerOrNone, kPlanId };
 
 struct Verb {

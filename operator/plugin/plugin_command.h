@@ -1,4 +1,4 @@
-// The command line of kubectl-dohle, which kubectl runs as `kubectl dohle ...`. Pure.
+// Parses the command line of kubectl-dohle, which kubectl runs for `kubectl dohle ...`.
 #pragma once
 
 #include <span>
@@ -27,15 +27,17 @@ struct PluginCommand {
   };
   Action action = Action::kHelp;
   std::string cluster;
-  std::vector<std::string> brokers;  // ids; fence, unfence: "*" alone means all; logs: at most one
-  std::string plan_id;               // approve
-  bool follow = false;               // logs
-  std::string ns;                    // "": that of the kubeconfig's context
-  std::string kubeconfig;            // "": $KUBECONFIG, else ~/.kube/config
-  std::string context;               // "": the current one
+  // The broker ids. For fence and unfence, a single "*" means all brokers. For logs, there is at most one.
+  std::vector<std::string> brokers;
+  std::string plan_id;     // Used only by approve.
+  bool follow = false;     // Used only by logs.
+  std::string ns;          // If empty, the namespace of the kubeconfig's context applies.
+  std::string kubeconfig;  // If empty, $KUBECONFIG or else ~/.kube/config applies.
+  std::string context;     // If empty, the current context applies.
 };
 
-// kInvalidArgument with a sentence that says what to do.
+// Parses the arguments that follow the program's name. Returns kInvalidArgument with a message for the user
+// if they are invalid.
 StatusOr<PluginCommand> ParsePluginCommand(std::span<const char* const> arguments);
 std::string_view PluginHelpText();
 

@@ -17,7 +17,7 @@ std::string Refusal(std::vector<const char*> arguments) {
   return command.ok() ? "taken" : std::string(Message(command.status()));
 }
 
-TEST(PluginCommandTest, FlagsStandAnywhere) {
+TEST(PluginCommandTest, AcceptsFlagsInAnyPosition) {
   const auto command = Parse({"-n", "kafka", "fence", "main", "--context=c", "0", "2", "--kubeconfig", "/k"});
   ASSERT_TRUE(command.ok()) << command.status();
   EXPECT_EQ(command->action, Action::kFence);
@@ -28,7 +28,7 @@ TEST(PluginCommandTest, FlagsStandAnywhere) {
   EXPECT_EQ(command->kubeconfig, "/k");
 }
 
-TEST(PluginCommandTest, WhatEachTakes) {
+TEST(PluginCommandTest, ParsesArgumentsOfEachCommand) {
   EXPECT_THAT(Parse({"fence", "main", "all"})->brokers, ElementsAre("*"));
   EXPECT_EQ(Parse({"approve", "main", "3f"})->plan_id, "3f");
   EXPECT_TRUE(Parse({"logs", "main", "1", "-f"})->follow);
@@ -37,7 +37,7 @@ TEST(PluginCommandTest, WhatEachTakes) {
   EXPECT_EQ(Parse({"--version"})->action, Action::kVersion);
 }
 
-TEST(PluginCommandTest, SaysWhatToDo) {
+TEST(PluginCommandTest, ExplainsUsageErrors) {
   EXPECT_EQ(Refusal({"stat", "main"}), "there is no command stat; see kubectl dohle --help");
   EXPECT_EQ(Refusal({"status"}), "the form is: kubectl dohle status CLUSTER");
   EXPECT_EQ(Refusal({"status", "main", "0"}), "the form is: kubectl dohle status CLUSTER");

@@ -40,7 +40,7 @@ bool MayBeSecret(std::string_view key) {
                      [&](std::string_view word) { return lower.find(word) != std::string::npos; });
 }
 
-// Lines "key=value" of a properties file; anything else stays as it is.
+// Redacts the secret values in lines of the form "key=value". Other lines are unchanged.
 std::string RedactedLines(const std::string& text) {
   std::string redacted;
   for (size_t begin = 0; begin < text.size();) {
@@ -63,7 +63,7 @@ void Redact(Json& value) {
   if (value.is_string()) value = RedactedLines(value.get_ref<const std::string&>());
   if (!value.is_object()) return;
   value.erase("managedFields");
-  // An environment variable: {"name": "X_PASSWORD", "value": "..."}.
+  // In an environment variable, the key is a field: {"name": "X_PASSWORD", "value": "..."}.
   const std::string name = FindString(value, "name");
   if (MayBeSecret(name) && value.contains("value")) value["value"] = kRedacted;
   for (auto& [key, inner] : value.items()) {
@@ -75,7 +75,7 @@ void Redact(Json& value) {
   }
 }
 
-// What runs, and what came with it or might come next.
+// Adds the running version, the feature levels, and the image that is available for an upgrade.
 void AddVersion(const Json& cluster, absl::FunctionRef<void(std::string, std::string)> fact) {
   const Json* upgrade = Find(cluster, "status.upgrade");
   if (upgrade == nullptr || FindString(*upgrade, "image").empty()) return;
@@ -97,7 +97,7 @@ void AddVersion(const Json& cluster, absl::FunctionRef<void(std::string, std::st
 
 std::string YesOrNo(bool yes) { return yes ? "yes" : "no"; }
 
-// A table of the dedicated controllers; nothing if there are none.
+// Returns a table of the dedicated controllers, or an empty string if there are none.
 std::string ControllersText(const Json& cluster) {
   std::vector<TextRow> rows = {{"CONTROLLER", "POD", "NODE", "READY", "VOTES", "ACTIVE", "VERSION"}};
   for (const Json& controller : ListAt(cluster, "status.controllers")) {

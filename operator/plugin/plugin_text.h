@@ -1,5 +1,5 @@
-// What kubectl-dohle prints of a Cluster as it is stored, and what it leaves out. Pure: objects as JSON in,
-// text out; whatever is missing in them is shown as "-".
+// Formats stored objects for the output of kubectl-dohle. The functions are pure and accept any JSON. A
+// missing text field is shown as "-".
 #pragma once
 
 #include <string>
@@ -12,8 +12,9 @@ namespace dohle::plugin {
 std::string StatusText(const k8s::Json& cluster);
 std::string PlanText(const k8s::Json& cluster);
 
-// A List of objects for others to read. Values of keys that may be secret (passwords, JAAS, tokens, keys of
-// certificates) are replaced, in configs, environments and property files; so is managedFields dropped.
+// Returns `objects` as a JSON List that users can share. Removes managedFields. Redacts string values whose
+// key suggests a secret (passwords, JAAS configuration, tokens and private keys) in maps, in environment
+// variables and in properties files.
 std::string ReportText(std::vector<k8s::Json> objects);
 
 }  // namespace dohle::plugin

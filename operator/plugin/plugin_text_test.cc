@@ -63,8 +63,8 @@ TEST(PluginTextTest, DedicatedControllersHaveATable) {
                         "Plan: nothing to do\n"));
 }
 
-// Whatever the API server holds: nothing is thrown.
-TEST(PluginTextTest, StrangeObjects) {
+// No object from the API server may cause an exception.
+TEST(PluginTextTest, HandlesMalformedObjects) {
   for (
       const char* text :
       {"{}", "[]", "7",
