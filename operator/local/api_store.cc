@@ -19,7 +19,7 @@ using k8s::ObjectName;
 using k8s::Resource;
 using k8s::Subresource;
 
-// metadata that the server writes; what others send there is ignored.
+// The fields of metadata that only the server writes. Values from clients are ignored.
 constexpr std::string_view kServerFields[] = {"uid",
                                               "resourceVersion",
                                               "generation",
@@ -56,7 +56,7 @@ bool SpecDiffers(const Json& a, const Json& b) {
   return x != y;
 }
 
-// Of what a manager applies, what counts: its own fields, on the subresource it addressed.
+// Returns the fields of an applied object that the manager can own through `subresource`.
 Json DesiredFields(const Json& object, const Kind& kind, Subresource subresource) {
   if (subresource == Subresource::kStatus) {
     Json desired = Json::object();
@@ -82,7 +82,7 @@ Status CheckVersion(const Json& sent, const Json& stored, const Resource& resour
   return OkStatus();
 }
 
-// RFC 7396.
+// Applies a JSON merge patch (RFC 7396).
 void MergeInto(Json& target, const Json& patch) {
   if (!patch.is_object()) {
     target = patch;
@@ -251,7 +251,7 @@ StatusOr<Json> ApiStore::ApplyNow(const Resource& resource, const Json& object,
   const bool of_status = options.subresource == Subresource::kStatus;
   if (target.record == nullptr && of_status) return NotFound(resource, target.name);
   const Json live = target.record == nullptr ? k8s::NewObject(resource, target.name) : *target.object;
-  // What is gone isn't made anew for who means that one.
+  // If the request names a uid or a version, a deleted object must not be recreated.
   DOHLE_RETURN_IF_ERROR(CheckVersion(object, live, resource, target.name));
 
   Json desired = DesiredFields(object, *target.kind, options.subresource);
@@ -315,7 +315,8 @@ env::Task<StatusOr<k8s::ListPage>> ApiStore::List(Resource resource, k8s::ListOp
   page.resource_version = std::to_string(store_->version());
   auto next = options.ns.empty() ? objects.begin() : objects.lower_bound(ObjectName{options.ns, ""});
   if (!options.continue_token.empty()) {
-    // "VERSION NAMESPACE/NAME": the version of the first page and the last name of the one before.
+    // The token is "VERSION NAMESPACE/NAME", with the version of the first page and the last name that was
+    // returned.
     const std::string& token = options.continue_token;
     const size_t space = token.find(' ');
     const size_t slash = token.find('/');

@@ -1,14 +1,17 @@
-// The Kubernetes API in memory: what `--local` runs on, and the API server of tests. Objects survive a
-// restart in a directory (object_log.h).
+// An in-memory implementation of the Kubernetes API, for local mode (`--local`) and for tests. It persists
+// the objects in a directory (see object_log.h). The class is not thread-safe and must be used on one
+// executor.
 //
-// It does what the operator and its users lean on as a real API server does: resource versions, generations,
+// It implements the features that the operator and its users rely on: resource versions, generations,
 // server-side apply, the status and scale subresources, optimistic concurrency, finalizers, graceful deletion
-// of pods, garbage collection of what owners leave behind, watches that can be resumed. It has no admission,
-// no authorisation, and no controllers: who runs pods is pod_runner.h.
+// of Pods, garbage collection by owner references, and resumable watches. It has no authorisation and no
+// controllers, and its only admission is AddRule(). pod_runner.h runs the Pods.
 //
-// Deviations: only apply takes ownership of fields; a continued list shows the state of now, under the
-// version of its first page (a watch from there tells the difference); a namespace needn't exist; a create
-// keeps no status.
+// It differs from a real API server in these ways:
+// - Only Apply() takes ownership of fields.
+// - Later pages of a list show the current state, but carry the resource version of the first page. A watch
+//   from that version delivers the changes in between.
+// - A namespace does not have to exist before it is used.
 #pragma once
 
 #include <deque>
@@ -24,23 +27,26 @@
 
 namespace dohle::local {
 
-// Completes and judges an object before it is stored; `before` is null when it is made. kInvalidArgument with
-// the field's path refuses it. May change spec and status, not metadata's names.
+// Sets defaults in `object` and validates it before it is stored. `before` is the stored object, or null on
+// creation. To reject the object, return kInvalidArgument with the field's path. A rule may change the spec
+// and the status, but not the name or the namespace.
 using ObjectRule = std::function<Status(k8s::Json& object, const k8s::Json* before)>;
 
 class ApiStore : public k8s::Client {
  public:
-  // Loads what `directory` keeps; "" keeps nothing. All calls come from `executor`, which also runs the
-  // garbage collection. The failures are ObjectLog's.
+  // Loads the objects that are stored in `directory`. If `directory` is empty, nothing is persisted. All
+  // calls must come from `executor`, which also runs the garbage collection. `env` and `executor` must
+  // outlive the store. Returns the errors of ObjectLog::Open().
   static StatusOr<std::unique_ptr<ApiStore>> Open(env::Env& env, env::Executor& executor,
                                                   const std::string& directory);
-  // Watches end with kUnavailable.
+  // Ends all open watches with kUnavailable.
   ~ApiStore() override;
 
-  // Rules of one kind run in the order added, for every write. Before the first write.
+  // Adds a rule that runs on every write to an object of the kind `resource`. Rules run in the order in which
+  // they were added. Add them before the first write.
   void AddRule(const k8s::Resource& resource, ObjectRule rule);
 
-  // Grows with each change of an object: the resource version of the last one.
+  // Returns the resource version of the latest change. It increases with every change to any object.
   uint64_t version() const { return store_->version(); }
 
   env::Task<StatusOr<k8s::Json>> Get(k8s::Resource resource, k8s::ObjectName name) override;
@@ -60,10 +66,10 @@ class ApiStore : public k8s::Client {
   struct Target {
     const Kind* kind;
     k8s::ObjectName name;
-    const ObjectStore::Record* record = nullptr;  // null: it isn't there
-    std::shared_ptr<const k8s::Json> object;      // as stored
+    const ObjectStore::Record* record = nullptr;  // Null if the object does not exist.
+    std::shared_ptr<const k8s::Json> object;      // The stored object, or null.
 
-    // What each field manager applied last: an object, by their names.
+    // Returns a JSON object that maps each field manager to the fields that it applied last.
     k8s::Json Applied() const;
   };
 
@@ -71,10 +77,10 @@ class ApiStore : public k8s::Client {
 
   StatusOr<Target> Locate(const k8s::Resource& resource, const k8s::ObjectName& name) const;
   StatusOr<Target> LocateNamed(const k8s::Resource& resource, const k8s::Json& object) const;
-  // `dry_run`, here and below: it is judged, and not stored.
+  // If `dry_run` is true, these methods validate the object but do not store it.
   StatusOr<k8s::Json> CreateNow(const Target& target, k8s::Json object, k8s::Json applied,
                                 bool dry_run = false);
-  // `object` in place of what `target` has; `subresource` says which part of it counts.
+  // Replaces the stored object with `object`. `subresource` selects whether the status or the rest is taken.
   StatusOr<k8s::Json> UpdateNow(const Target& target, k8s::Json object, k8s::Subresource subresource,
                                 k8s::Json applied, bool dry_run = false);
   StatusOr<k8s::Json> ApplyNow(const k8s::Resource& resource, const k8s::Json& object,
@@ -85,24 +91,25 @@ class ApiStore : public k8s::Client {
                    const k8s::DeleteOptions& options);
   Status RunRules(const Kind& kind, k8s::Json& object, const k8s::Json* before) const;
   Status Erase(const Target& target);
-  // Nothing keeps an object that is being deleted any more.
+  // Returns true if neither a finalizer nor a grace period delays the removal of `object`.
   static bool HoldsNothing(const k8s::Json& object);
   std::string NewUid();
 
-  // Garbage: owners that went (or, on a foreground deletion, wait to), and namespaces that are to go.
+  // Queues an object for the garbage collector. It may be an owner that was deleted or awaits a foreground
+  // deletion, a new dependent, or a namespace that is being deleted.
   void CollectLater(ObjectStore::Key key, std::string uid);
   void CollectAll();
-  // At most once a minute.
+  // Deletes expired Events. It does nothing if it has run within the last minute.
   void ForgetOldEvents();
-  // All that there is now; again after a while if the disk won't have it.
+  // Processes the whole queue. If a disk write fails, it retries after a delay.
   void CollectGarbage();
-  // Fails if the disk won't have it, as the next three.
+  // Processes one entry of the queue. This method and the ones below return an error if a disk write fails.
   Status Collect(const ObjectStore::Key& key, const std::string& uid);
   Status CollectDependents(const std::string& uid);
-  // Unless it is being deleted already.
+  // Deletes an object unless it is already being deleted.
   Status DeleteGarbage(const Kind& kind, const k8s::ObjectName& name);
   bool HasOtherOwner(const k8s::Json& object) const;
-  // Deletes what is in it; true if nothing is left.
+  // Deletes all objects in a namespace. Returns true if none remains.
   StatusOr<bool> EmptyNamespace(const std::string& ns);
 
   env::Env& env_;
@@ -110,7 +117,8 @@ class ApiStore : public k8s::Client {
   const std::shared_ptr<ObjectStore> store_;
   std::map<const Kind*, std::vector<ObjectRule>> rules_;
   std::deque<std::pair<ObjectStore::Key, std::string>> garbage_;
-  bool disk_refuses_ = false;  // to forget the first of it
+  // True while the garbage collector is failing on a disk error, so that the error is logged only once.
+  bool disk_refuses_ = false;
   env::MonotonicTime next_look_for_events_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

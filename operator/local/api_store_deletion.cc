@@ -1,4 +1,5 @@
-// Deletion: preconditions, finalizers, grace, and what goes with an owner or a namespace.
+// The parts of ApiStore that delete objects: preconditions, finalizers, grace periods, and the garbage
+// collection of dependents and namespaces.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -14,10 +15,11 @@ using k8s::Json;
 using k8s::ObjectName;
 
 constexpr const char* kForegroundFinalizer = "foregroundDeletion";
-constexpr const char* kNamespaceFinalizer = "kubernetes";  // of spec.finalizers there, of metadata here
+// Kubernetes keeps this finalizer in spec.finalizers, whereas this store uses metadata.finalizers.
+constexpr const char* kNamespaceFinalizer = "kubernetes";
 constexpr int64_t kDefaultGraceSeconds = 30;
 constexpr absl::Duration kCollectAgainAfter = absl::Seconds(1);
-// kube-apiserver's --event-ttl, and how often one looks.
+// The default of kube-apiserver's --event-ttl, and the interval between two checks.
 constexpr int64_t kEventLifeMs = 3'600'000;
 constexpr absl::Duration kLookForOldEventsEvery = absl::Minutes(1);
 
@@ -60,8 +62,8 @@ Status CheckPreconditions(const Json& object, const k8s::DeleteOptions& options)
   return OkStatus();
 }
 
-// What the disk refuses may go well another time. What is refused for another reason would be again: it
-// stays.
+// Returns disk errors, because a retry may succeed. Any other error would recur, so it is only logged, and
+// the object is kept.
 Status OnlyIfWorthRepeating(const Status& status, const Kind& kind, const ObjectName& name) {
   if (absl::IsResourceExhausted(status) || absl::IsPermissionDenied(status) || absl::IsDataLoss(status))
     return status;
@@ -97,7 +99,7 @@ Status ApiStore::DeleteNow(const k8s::Resource& resource, const ObjectName& name
   if (resource == k8s::kNamespaces) AddFinalizer(after, kNamespaceFinalizer);
   const bool kept = metadata.contains("finalizers") && !metadata["finalizers"].empty();
   if (grace_s == 0 && !kept) return Erase(target);
-  // A second delete can only shorten the grace.
+  // Deleting an object again can only shorten its grace period.
   if (!deleting || grace_s < k8s::FindInt(before, "metadata.deletionGracePeriodSeconds", 0)) {
     metadata["deletionTimestamp"] = k8s::FormatTime(env_.clock.WallTimeMs() + grace_s * 1000);
     metadata["deletionGracePeriodSeconds"] = grace_s;
@@ -115,7 +117,7 @@ Status ApiStore::Erase(const Target& target) {
   const Json object = record->Object();
   DOHLE_RETURN_IF_ERROR(store_->Erase(*target.kind, target.name));
   CollectLater({target.kind, target.name}, k8s::FindString(object, "metadata.uid"));
-  // Owners and namespaces that wait for this one to go.
+  // An owner or the namespace may have been waiting for this object to disappear.
   if (const Json* owners = k8s::Find(object, "metadata.ownerReferences"); owners != nullptr) {
     for (const Json& owner : *owners) {
       const Kind* kind = FindKind(k8s::FindString(owner, "apiVersion"), k8s::FindString(owner, "kind"));
@@ -139,7 +141,7 @@ void ApiStore::CollectLater(ObjectStore::Key key, std::string uid) {
 }
 
 void ApiStore::CollectGarbage() {
-  // What this deletes may add to it.
+  // Deleting an object may append further entries to the queue.
   while (!garbage_.empty()) {
     const auto [next, uid] = garbage_.front();
     const Status collected = Collect(next, uid);
@@ -161,7 +163,7 @@ void ApiStore::CollectAll() {
   ForgetOldEvents();
   for (const Kind& kind : AllKinds()) {
     for (const auto& [name, record] : store_->All(kind)) {
-      // Few have one of these.
+      // Searching the text avoids parsing the many objects that have neither field.
       if (record.text->find("\"ownerReferences\"") == std::string::npos &&
           record.text->find("\"deletionTimestamp\"") == std::string::npos)
         continue;
@@ -184,7 +186,7 @@ void ApiStore::ForgetOldEvents() {
         k8s::ParseTime(k8s::FindString(event, "series.lastObservedTime", created));
     if (last_ms.ok() && env_.clock.WallTimeMs() - *last_ms > kEventLifeMs) old.push_back(name);
   }
-  // One that can't be deleted now is old at the next look, too.
+  // If a deletion fails, the next check finds the Event again.
   for (const ObjectName& name : old) DeleteNow(k8s::kEvents, name, {}).IgnoreError();
 }
 
@@ -243,7 +245,7 @@ Status ApiStore::Collect(const ObjectStore::Key& key, const std::string& uid) {
     const bool orphan = owners != nullptr && !owners->empty() && !HasOtherOwner(object);
     return orphan ? DeleteGarbage(*kind, name) : OkStatus();
   }
-  // A program that was killed may have left it so.
+  // The process may have been killed between removing the last finalizer and erasing the object.
   if (HoldsNothing(object)) return Erase(target);
   Json after = object;
   if (kind->resource == k8s::kNamespaces) {

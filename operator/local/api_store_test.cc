@@ -33,7 +33,7 @@ Json Topic(const std::string& name, int partitions) {
 
 class ApiStoreTest : public StoreTest {};
 
-TEST_F(ApiStoreTest, WritesWhatOnlyTheServerKnows) {
+TEST_F(ApiStoreTest, SetsServerManagedFields) {
   Json sent = Topic("a", 1);
   sent["metadata"]["uid"] = "mine";
   sent["status"] = {{"partitions", 9}};
@@ -67,7 +67,7 @@ TEST_F(ApiStoreTest, GenerationFollowsTheSpecOnly) {
   EXPECT_EQ(k8s::FindInt(labelled, "metadata.generation", 0), 2);
 }
 
-TEST_F(ApiStoreTest, SomebodyElsesChangeIsNotOverwritten) {
+TEST_F(ApiStoreTest, RejectsStaleWritesAndDeletes) {
   const Json first = Do(store().Create(k8s::kConfigMaps, ConfigMap("a", {{"x", "1"}}))).value();
   Json second = first;
   second["data"]["x"] = "2";
@@ -82,13 +82,13 @@ TEST_F(ApiStoreTest, SomebodyElsesChangeIsNotOverwritten) {
   EXPECT_EQ(Do(store().Delete(k8s::kConfigMaps, {"default", "a"}, options)).code(), StatusCode::kAborted);
 }
 
-TEST_F(ApiStoreTest, WhatIsGoneIsntMadeAnewForItsUid) {
+TEST_F(ApiStoreTest, ApplyWithUidDoesNotRecreateDeletedObject) {
   Json gone = ConfigMap("a");
   gone["metadata"]["uid"] = "other";
   EXPECT_EQ(Do(store().Apply(k8s::kConfigMaps, gone, {"one"})).status().code(), StatusCode::kAborted);
 }
 
-TEST_F(ApiStoreTest, AWriteThatChangesNothingIsNone) {
+TEST_F(ApiStoreTest, NoOpWriteKeepsResourceVersion) {
   const k8s::ApplyOptions manager{"one"};
   const Json first = Do(store().Apply(k8s::kConfigMaps, ConfigMap("a", {{"x", "1"}}), manager)).value();
   const Json again = Do(store().Apply(k8s::kConfigMaps, ConfigMap("a", {{"x", "1"}}), manager)).value();
@@ -104,16 +104,16 @@ TEST_F(ApiStoreTest, AppliersOwnTheirFields) {
   const auto refused = Do(store().Apply(k8s::kConfigMaps, ConfigMap("a", {{"z", "3"}}), polite));
   EXPECT_EQ(refused.status().code(), StatusCode::kAborted);
   EXPECT_THAT(std::string(Message(refused.status())), HasSubstr("\"two\": .data.z"));
-  // y is still the other's, x is nobody's any more.
+  // The other manager still owns y, but no manager owns x any more.
   const Json less = Do(store().Apply(k8s::kConfigMaps, ConfigMap("a"), one)).value();
   EXPECT_EQ(less["data"], (Json{{"y", "1"}, {"z", "2"}}));
-  // Who takes a field over owns it: the former owner can't remove it.
+  // A manager that takes over a field owns it, so the previous owner cannot remove it.
   ASSERT_TRUE(Do(store().Apply(k8s::kConfigMaps, ConfigMap("a", {{"z", "9"}}), one)).ok());
   const Json left = Do(store().Apply(k8s::kConfigMaps, ConfigMap("a"), two)).value();
   EXPECT_EQ(left["data"], (Json{{"z", "9"}}));
 }
 
-TEST_F(ApiStoreTest, UnknownKindsAndBadNamesAreRefusedWithASentence) {
+TEST_F(ApiStoreTest, RejectsUnknownKindsAndInvalidNames) {
   k8s::Resource unknown{"apps", "v1", "StatefulSet", "statefulsets"};
   const auto no_kind = Do(store().Apply(unknown, k8s::NewObject(unknown, {"default", "a"}), {"one"}));
   EXPECT_EQ(no_kind.status().code(), StatusCode::kNotFound);
@@ -123,7 +123,7 @@ TEST_F(ApiStoreTest, UnknownKindsAndBadNamesAreRefusedWithASentence) {
   EXPECT_THAT(std::string(Message(bad.status())), HasSubstr("metadata.name: Invalid value: \"Big_Name\""));
 }
 
-TEST_F(ApiStoreTest, RulesCompleteAndRefuse) {
+TEST_F(ApiStoreTest, RulesSetDefaultsAndRejectObjects) {
   store().AddRule(k8s::kTopics, [](Json& object, const Json* before) -> Status {
     if (before == nullptr) object["spec"]["replicas"] = 3;
     if (before != nullptr && object["spec"]["partitions"] < (*before)["spec"]["partitions"])
@@ -137,7 +137,7 @@ TEST_F(ApiStoreTest, RulesCompleteAndRefuse) {
   EXPECT_EQ(Message(refused.status()), "Topic \"a\" is invalid: spec.partitions: can only grow");
 }
 
-TEST_F(ApiStoreTest, ADryRunIsJudgedAndLeavesNothing) {
+TEST_F(ApiStoreTest, DryRunValidatesWithoutStoring) {
   store().AddRule(k8s::kTopics, [](Json& object, const Json*) -> Status {
     if (object["spec"]["partitions"] > 5) return MakeStatus(StatusCode::kInvalidArgument, "too many");
     return OkStatus();
@@ -155,7 +155,7 @@ TEST_F(ApiStoreTest, ADryRunIsJudgedAndLeavesNothing) {
   EXPECT_EQ(Do(store().Get(k8s::kTopics, {"default", "a"})).value(), made);
 }
 
-TEST_F(ApiStoreTest, ScalesTheField) {
+TEST_F(ApiStoreTest, ScaleSubresourceUpdatesSpec) {
   Json cluster = k8s::NewObject(k8s::kClusters, {"default", "c"});
   cluster["spec"] = {{"brokers", 1}};
   ASSERT_TRUE(Do(store().Create(k8s::kClusters, cluster)).ok());
@@ -190,7 +190,7 @@ TEST_F(ApiStoreTest, ListsInPages) {
   EXPECT_TRUE(Do(store().List(k8s::kConfigMaps, even)).value().items.empty());
 }
 
-TEST_F(ApiStoreTest, WatchesResumeWhereTheyWere) {
+TEST_F(ApiStoreTest, WatchResumesFromResourceVersion) {
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, ConfigMap("a"))).ok());
   const std::string version = Do(store().List(k8s::kConfigMaps, {})).value().resource_version;
   k8s::WatchOptions options;
@@ -209,7 +209,7 @@ TEST_F(ApiStoreTest, WatchesResumeWhereTheyWere) {
     seen.push_back(
         fmt::format("{} {}", static_cast<int>(event.type), k8s::FindString(*event.object, "metadata.name")));
   }
-  // What no longer matches is gone for who watches.
+  // An object that stops matching the selector is reported as deleted.
   EXPECT_EQ(seen, (std::vector<std::string>{"0 b", "2 b", "2 a"}));
   const WatchEvent bookmark = Do(watch->Next(absl::Minutes(5))).value();
   EXPECT_EQ(bookmark.type, WatchEvent::Type::kBookmark);
@@ -217,7 +217,7 @@ TEST_F(ApiStoreTest, WatchesResumeWhereTheyWere) {
             Do(store().List(k8s::kConfigMaps, {})).value().resource_version);
 }
 
-TEST_F(ApiStoreTest, AWatchWokenByAChangeAndByClose) {
+TEST_F(ApiStoreTest, ChangeAndCloseWakeWatch) {
   auto watch = Do(store().StartWatch(k8s::kConfigMaps, {})).value();
   const auto event = env::Begin(executor(), watch->Next(absl::Hours(1)));
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, ConfigMap("a"))).ok());
@@ -229,7 +229,7 @@ TEST_F(ApiStoreTest, AWatchWokenByAChangeAndByClose) {
   EXPECT_EQ((**closed).status().code(), StatusCode::kCancelled);
 }
 
-TEST_F(ApiStoreTest, AWatchFromTooLongAgoListsAgain) {
+TEST_F(ApiStoreTest, WatchFromExpiredVersionFails) {
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, ConfigMap("a"))).ok());
   k8s::WatchOptions options;
   options.resource_version = "2";
@@ -254,7 +254,7 @@ TEST_F(ApiStoreTest, FinalizersHoldADeletedObject) {
   EXPECT_EQ(Do(store().Get(k8s::kConfigMaps, {"default", "a"})).status().code(), StatusCode::kNotFound);
 }
 
-TEST_F(ApiStoreTest, APodGoesWhenWhoRunsItSaysSo) {
+TEST_F(ApiStoreTest, PodRemainsUntilDeletedWithZeroGracePeriod) {
   Json pod = k8s::NewObject(k8s::kPods, {"default", "p"});
   pod["spec"] = {{"terminationGracePeriodSeconds", 60}};
   ASSERT_TRUE(Do(store().Create(k8s::kPods, pod)).ok());
@@ -276,7 +276,7 @@ Json OwnedBy(Json object, const Json& owner) {
   return object;
 }
 
-TEST_F(ApiStoreTest, WhatIsOwnedGoesWithItsOwner) {
+TEST_F(ApiStoreTest, DeletesDependentsWithTheirOwner) {
   const Json owner = Do(store().Create(k8s::kTopics, Topic("owner", 1))).value();
   const Json middle = Do(store().Create(k8s::kConfigMaps, OwnedBy(ConfigMap("middle"), owner))).value();
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, OwnedBy(ConfigMap("leaf"), middle))).ok());
@@ -286,13 +286,13 @@ TEST_F(ApiStoreTest, WhatIsOwnedGoesWithItsOwner) {
   const k8s::ListPage left = Do(store().List(k8s::kConfigMaps, {})).value();
   ASSERT_EQ(left.items.size(), 1u);
   EXPECT_EQ(k8s::FindString(left.items[0], "metadata.name"), "free");
-  // One that is made for an owner who has gone meanwhile goes too.
+  // A dependent that is created after its owner was deleted is collected too.
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, OwnedBy(ConfigMap("late"), owner))).ok());
   world().RunFor(absl::Seconds(1));
   EXPECT_EQ(Do(store().Get(k8s::kConfigMaps, {"default", "late"})).status().code(), StatusCode::kNotFound);
 }
 
-TEST_F(ApiStoreTest, AForegroundDeletionWaitsForWhatIsOwned) {
+TEST_F(ApiStoreTest, ForegroundDeletionWaitsForDependents) {
   const Json owner = Do(store().Create(k8s::kTopics, Topic("owner", 1))).value();
   Json pod = OwnedBy(k8s::NewObject(k8s::kPods, {"default", "p"}), owner);
   ASSERT_TRUE(Do(store().Create(k8s::kPods, pod)).ok());
@@ -309,7 +309,7 @@ TEST_F(ApiStoreTest, AForegroundDeletionWaitsForWhatIsOwned) {
   EXPECT_EQ(Do(store().Get(k8s::kTopics, {"default", "owner"})).status().code(), StatusCode::kNotFound);
 }
 
-TEST_F(ApiStoreTest, ANamespaceGoesWithWhatIsInIt) {
+TEST_F(ApiStoreTest, DeletingNamespaceDeletesItsObjects) {
   ASSERT_TRUE(Do(store().Create(k8s::kNamespaces, k8s::NewObject(k8s::kNamespaces, {"", "default"}))).ok());
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, ConfigMap("a"))).ok());
   ASSERT_TRUE(Do(store().Delete(k8s::kNamespaces, {"", "default"}, {})).ok());
@@ -318,7 +318,7 @@ TEST_F(ApiStoreTest, ANamespaceGoesWithWhatIsInIt) {
   EXPECT_TRUE(Do(store().List(k8s::kNamespaces, {})).value().items.empty());
 }
 
-TEST_F(ApiStoreTest, SurvivesAKillAndForgetsNothing) {
+TEST_F(ApiStoreTest, RecoversAllStateAfterCrash) {
   ASSERT_TRUE(Do(store().Apply(k8s::kConfigMaps, ConfigMap("a", {{"x", "1"}, {"y", "2"}}), {"one"})).ok());
   ASSERT_TRUE(Do(store().Apply(k8s::kConfigMaps, ConfigMap("gone"), {"one"})).ok());
   ASSERT_TRUE(Do(store().Delete(k8s::kConfigMaps, {"default", "gone"}, {})).ok());
@@ -327,12 +327,12 @@ TEST_F(ApiStoreTest, SurvivesAKillAndForgetsNothing) {
   const k8s::ListPage after = Do(store().List(k8s::kConfigMaps, {})).value();
   EXPECT_EQ(after.items, before.items);
   EXPECT_EQ(after.resource_version, before.resource_version);
-  // Who owned what is known too.
+  // The ownership of fields is recovered too.
   const Json less = Do(store().Apply(k8s::kConfigMaps, ConfigMap("a", {{"x", "1"}}), {"one"})).value();
   EXPECT_EQ(less["data"], (Json{{"x", "1"}}));
 }
 
-TEST_F(ApiStoreTest, AHalfWrittenLineIsDroppedAndADamagedOneTold) {
+TEST_F(ApiStoreTest, DropsTruncatedLineAndReportsDamagedLine) {
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, ConfigMap("a"))).ok());
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, ConfigMap("b"))).ok());
   const std::string path = "/state/objects.log";
@@ -363,11 +363,11 @@ TEST_F(ApiStoreTest, AFullDiskRefusesTheChange) {
   EXPECT_EQ(Do(store().List(k8s::kConfigMaps, {})).value().items.size(), 2u);
 }
 
-TEST_F(ApiStoreTest, WhatIsOwnedGoesOnceAFullDiskHasRoomAgain) {
+TEST_F(ApiStoreTest, GarbageCollectionResumesAfterDiskIsFreed) {
   const Json owner = Do(store().Create(k8s::kTopics, Topic("owner", 1))).value();
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, OwnedBy(ConfigMap("a"), owner))).ok());
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, OwnedBy(ConfigMap("b"), owner))).ok());
-  // The owner's own deletion is written.
+  // The fault skips one write, so the deletion of the owner itself succeeds.
   const int fault =
       node().disk().AddFault({"*objects.log", env::DiskOp::kWrite, env::DiskFaultKind::kNoSpace, 1});
   ASSERT_TRUE(Do(store().Delete(k8s::kTopics, {"default", "owner"}, {})).ok());
@@ -378,8 +378,8 @@ TEST_F(ApiStoreTest, WhatIsOwnedGoesOnceAFullDiskHasRoomAgain) {
   EXPECT_TRUE(Do(store().List(k8s::kConfigMaps, {})).value().items.empty());
 }
 
-// The two writes of a deletion: the second was never made.
-TEST_F(ApiStoreTest, ADeletionThatAKillCutShortIsFinished) {
+// Removing the last finalizer takes two writes, and the second one fails here.
+TEST_F(ApiStoreTest, CompletesInterruptedDeletionAfterRestart) {
   Json object = ConfigMap("a");
   object["metadata"]["finalizers"] = {"dohle.dev/topic"};
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, object)).ok());
@@ -393,7 +393,7 @@ TEST_F(ApiStoreTest, ADeletionThatAKillCutShortIsFinished) {
   EXPECT_EQ(Do(store().Get(k8s::kConfigMaps, {"default", "a"})).status().code(), StatusCode::kNotFound);
 }
 
-TEST_F(ApiStoreTest, EventsAreForgottenAfterAnHour) {
+TEST_F(ApiStoreTest, DeletesEventsAfterAnHour) {
   const auto note = [&](const char* name) {
     ASSERT_TRUE(Do(store().Create(k8s::kEvents, k8s::NewObject(k8s::kEvents, {"default", name}))).ok());
   };
@@ -409,7 +409,7 @@ TEST_F(ApiStoreTest, EventsAreForgottenAfterAnHour) {
   EXPECT_FALSE(Do(store().Get(k8s::kEvents, {"default", "old"})).ok());
 }
 
-TEST_F(ApiStoreTest, TheLogIsRewrittenBeforeItGrowsWithoutEnd) {
+TEST_F(ApiStoreTest, RewritesLogToBoundItsSize) {
   // The log is first rewritten when it has grown by 8 MiB. Each update adds 100 kB.
   const int updates = Scaled(90, 300);
   const std::string filler(100'000, 'x');

@@ -13,9 +13,10 @@ namespace dohle::local {
 namespace {
 
 using k8s::Json;
-constexpr size_t kMaxValueBytes = size_t{1} << 20;  // of a string or list that an expression makes
+// The size limit for a string or a list that an expression builds.
+constexpr size_t kMaxValueBytes = size_t{1} << 20;
 
-// A part of self, which is not copied, or something new.
+// Either refers to existing JSON, which avoids copying parts of self, or owns a computed result.
 struct Value {
   const Json* borrowed = nullptr;
   Json owned;
@@ -31,7 +32,7 @@ Status NoOverload(std::string_view name) { return Fault(fmt::format("no such ove
 
 bool IsInteger(const Json& json) { return json.is_number_integer(); }
 
-// About what a copy of it costs.
+// Estimates the cost of copying `json`.
 size_t Weight(const Json& json) {
   size_t weight = 1;
   if (json.is_string()) weight += json.get_ref<const std::string&>().size() / 16;
@@ -144,7 +145,7 @@ class Evaluation {
     return Own(std::move(list));
   }
 
-  // `decided`: the value of one side that makes the other irrelevant.
+  // Evaluates && or ||. `decided` is the value of one operand that makes the other one irrelevant.
   StatusOr<Value> Logical(const CelNode& node, bool decided) {
     Status failed;
     for (const CelNode& part : node.parts) {
@@ -296,7 +297,7 @@ class Evaluation {
     return NoOverload(name);
   }
 
-  // The elements of a list, or the keys of a map.
+  // Returns the elements of a list, or the keys of a map.
   static StatusOr<std::vector<Value>> Elements(const Value& range) {
     std::vector<Value> elements;
     if (range.json().is_array()) {

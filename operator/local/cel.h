@@ -1,11 +1,16 @@
-// The Common Expression Language, as much of it as the validation rules of our CRDs use (Kubernetes:
-// x-kubernetes-validations). Values are JSON; types are checked when it runs. Pure.
+// An interpreter for the subset of the Common Expression Language that the validation rules of our CRDs use
+// (x-kubernetes-validations). Values are JSON, and types are checked during evaluation. A CelProgram is
+// immutable and may be used on any thread.
 //
-// Known: literals (numbers, strings, raw strings, true, false, null, lists), self and oldSelf, fields, has(),
-// indexing, in, comparison, arithmetic, && || ! ?:, the macros all, exists, exists_one, filter, map, and the
-// functions size, matches, startsWith, endsWith, contains, lowerAscii, upperAscii, trim, int, double, string,
-// type and isQuantity.
-// As in CEL an error in one side of && or || counts only if the other doesn't decide.
+// The subset consists of:
+// - literals (numbers, strings, raw strings, true, false, null and lists), self and oldSelf;
+// - field selection, has(), indexing, `in`, comparisons, arithmetic, and the logical and conditional
+//   operators;
+// - the macros all, exists, exists_one, filter and map;
+// - the functions size, matches, startsWith, endsWith, contains, lowerAscii, upperAscii, trim, int, double,
+//   string, type and isQuantity.
+//
+// As in CEL, an error in one operand of && or || is ignored if the other operand determines the result.
 #pragma once
 
 #include <memory>
@@ -19,22 +24,24 @@ namespace dohle::local {
 
 inline constexpr size_t kMaxCelBytes = 16384;
 inline constexpr int kMaxCelDepth = 64;
-inline constexpr int kMaxCelCost = 1'000'000;  // steps of one evaluation
+inline constexpr int kMaxCelCost = 1'000'000;  // The limit for the steps of one evaluation.
 
 struct CelNode;
 
 class CelProgram {
  public:
-  // kInvalidArgument with the place: it is none, or uses what isn't known here.
+  // Returns kInvalidArgument with the position if `text` is malformed or uses unsupported syntax. Unknown
+  // functions and variables are detected only during evaluation.
   static StatusOr<CelProgram> Parse(std::string_view text);
 
-  // A transition rule: it holds on updates only.
+  // Returns true if the expression refers to oldSelf. Such a transition rule applies only to updates.
   bool uses_old_self() const { return uses_old_self_; }
 
-  // `old_self` is null where there is none. kInvalidArgument: it comes to no boolean, or to an error
-  // (no such field, a wrong type, division by zero); kResourceExhausted: kMaxCelCost.
+  // Evaluates a rule. `old_self` may be null. Returns kInvalidArgument if the result is not a boolean or the
+  // evaluation fails, for example on a missing field, a wrong type or a division by zero. Returns
+  // kResourceExhausted after kMaxCelCost steps.
   StatusOr<bool> Evaluate(const k8s::Json& self, const k8s::Json* old_self) const;
-  // The same for an expression of any type (messageExpression).
+  // Works like Evaluate(), but allows a result of any type, as messageExpression requires.
   StatusOr<k8s::Json> EvaluateToJson(const k8s::Json& self, const k8s::Json* old_self) const;
 
  private:

@@ -1,4 +1,4 @@
-// Any text as a CEL rule: no crash, and it ends.
+// Evaluates arbitrary text as a CEL rule. Checks that the interpreter terminates and does not crash.
 #include <nlohmann/json.hpp>
 
 #include "operator/local/cel.h"

@@ -1,4 +1,4 @@
-// The syntax tree of a CEL expression: between cel_parser.cc and cel.cc.
+// The syntax tree of a CEL expression. cel_parser.cc builds it, and cel.cc evaluates it.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -21,10 +21,10 @@ struct CelNode {
     kIndex,     // parts[0][parts[1]]
     kList,      // [parts...]
     kAnd,       // parts[0] && parts[1]
-    kOr,        //
+    kOr,        // parts[0] || parts[1]
     kTernary,   // parts[0] ? parts[1] : parts[2]
-    kOperator,  // `name` of one or two parts: ! - + * / % == != < <= > >= in
-    kCall,      // name(parts...); of a method the receiver is parts[0]
+    kOperator,  // The unary or binary operator `name`: ! - + * / % == != < <= > >= in
+    kCall,      // name(parts...), where parts[0] is the receiver of a method
     kMacro,     // parts[0].name(variable, parts[1]...)
   };
   Kind kind = Kind::kLiteral;
@@ -32,10 +32,11 @@ struct CelNode {
   std::string variable;
   nlohmann::json literal;
   std::vector<CelNode> parts;
-  std::optional<RegularExpression> expression;  // of matches() with a literal
+  std::optional<RegularExpression> expression;  // The compiled pattern of matches(), if it is a literal.
 };
 
-// kInvalidArgument with the place. `uses_old_self`: whether oldSelf is named.
+// Parses `text`, and sets `*uses_old_self` to whether it refers to oldSelf. Returns kInvalidArgument with the
+// position of a syntax error.
 StatusOr<CelNode> ParseCel(std::string_view text, bool* uses_old_self);
 
 }  // namespace dohle::local

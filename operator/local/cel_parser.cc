@@ -17,7 +17,7 @@ constexpr std::array<std::string_view, 5> kMacros{"all", "exists", "exists_one",
 struct Token {
   enum class Kind { kEnd, kName, kNumber, kString, kSign };
   Kind kind = Kind::kEnd;
-  std::string text;  // of a string: what it says
+  std::string text;  // For a string, this is its value without quotes and escapes.
   size_t at = 0;
 };
 
@@ -151,7 +151,8 @@ class Parser {
   }
 
   StatusOr<CelNode> Expression() {
-    // What nests goes through here; chains of operators and selections make the tree deeper too.
+    // All nesting passes through this function. Chains of operators and selections also deepen the tree, so
+    // they have their own limits.
     struct Depth {
       explicit Depth(int& d) : depth(++d) {}
       ~Depth() { --depth; }
@@ -170,7 +171,7 @@ class Parser {
     return Node(CelNode::Kind::kTernary, "", std::move(parts));
   }
 
-  // The binary operators, the loosest first.
+  // Parses the binary operators of one precedence level. Level 0 has the lowest precedence.
   StatusOr<CelNode> Level(size_t level) {
     static const std::vector<std::vector<std::string_view>> kLevels = {
         {"||"}, {"&&"}, {"==", "!=", "<", "<=", ">", ">=", "in"}, {"+", "-"}, {"*", "/", "%"}};
@@ -232,7 +233,7 @@ class Parser {
     }
   }
 
-  // At the parenthesis. `parts` has the receiver of a method.
+  // Parses a call, starting at its opening parenthesis. For a method, `parts` contains the receiver.
   StatusOr<CelNode> Call(std::string name, std::vector<CelNode> parts) {
     const size_t begin = Now().at;
     ++at_;

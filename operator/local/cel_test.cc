@@ -110,7 +110,7 @@ TEST(Cel, IsBounded) {
               HasSubstr("too many steps"));
 }
 
-TEST(Cel, KnowsTransitionRules) {
+TEST(Cel, DetectsTransitionRules) {
   EXPECT_TRUE(CelProgram::Parse("self >= oldSelf")->uses_old_self());
   EXPECT_FALSE(CelProgram::Parse("self >= 1 && 'oldSelf' != ''")->uses_old_self());
 }

@@ -27,7 +27,7 @@ bool IsProtected(const Json& claim) {
   return false;
 }
 
-// Of this version of it and no other.
+// Returns a patch that adds or removes the finalizer. It applies only to this resource version of the claim.
 Json ProtectionPatch(const Json& claim, bool keep) {
   Json rest = Json::array();
   const Json* finalizers = k8s::Find(claim, "metadata.finalizers");
@@ -100,7 +100,7 @@ env::Task<void> ClaimDirectories::Bind(ObjectName name, std::shared_ptr<const Js
                          k8s::FindString(*object, "spec.resources.requests.storage");
   if (bound && IsProtected(*object)) co_return;
   const Status status = co_await TryBind(name, object);
-  // Another version of it, or none: the store tells.
+  // If the claim has changed or was deleted, the watch reports that next.
   if (status.ok() || status.code() == StatusCode::kAborted || status.code() == StatusCode::kNotFound)
     co_return;
   log::Error("pods", "cannot bind the claim {}: {}", k8s::ToString(name), Message(status));
@@ -149,7 +149,7 @@ env::Task<void> ClaimDirectories::Release(ObjectName name, std::string uid) {
 env::Task<void> ClaimDirectories::Forget(ObjectName name) {
   const bool stopped = co_await WaitUntilFree(name);
   if (stopped) co_return;
-  // Claimed again meanwhile: the new claim has it.
+  // If a new claim with this name has appeared in the meantime, the directory belongs to that claim.
   if (!follower_.objects().contains(name)) co_await RemoveDirectory(name);
 }
 

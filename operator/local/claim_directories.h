@@ -1,7 +1,9 @@
-// The volume controller of the local mode: binds claims to directories, DATA/volumes/NAMESPACE/CLAIM. As in
-// Kubernetes a claim that is deleted stays, with the finalizer kubernetes.io/pvc-protection, while a Pod uses
-// it; then its directory goes, and only then the claim, so that another one of its name never finds what was
-// there. One executor.
+// The volume controller of local mode. It binds each PersistentVolumeClaim to the directory
+// DATA/volumes/NAMESPACE/CLAIM. The class is not thread-safe and must be used on one executor.
+//
+// As in Kubernetes, the finalizer kubernetes.io/pvc-protection keeps a deleted claim alive while a Pod uses
+// it. The directory is removed before the claim, so that a new claim with the same name never sees the old
+// data.
 #pragma once
 
 #include <functional>
@@ -17,14 +19,15 @@ namespace dohle::local {
 
 class ClaimDirectories {
  public:
-  // Whether a Pod that has begun, or is about to, uses the claim.
+  // Returns true if a Pod that has started, or is about to start, uses the claim.
   using InUse = std::function<bool(const k8s::ObjectName& claim)>;
 
-  // All but the path and the function outlive it. `data_directory` is absolute.
+  // `env`, `executor` and `client` must outlive this object. `data_directory` is an absolute path.
   ClaimDirectories(env::Env& env, env::Executor& executor, k8s::Client& client, std::string data_directory,
                    InUse in_use);
 
-  // Follows the store until Stop. Once; on `executor`; this object outlives it.
+  // Watches the claims until Stop(). Call it only once, on `executor`. This object must outlive the
+  // coroutine.
   env::Task<void> Run();
   void Stop();
 
@@ -33,10 +36,11 @@ class ClaimDirectories {
   env::Task<void> Bind(k8s::ObjectName name, std::shared_ptr<const k8s::Json> object);
   env::Task<Status> TryBind(k8s::ObjectName name, std::shared_ptr<const k8s::Json> object);
   env::Task<void> Release(k8s::ObjectName name, std::string uid);
-  // Without protection, as claims of older operators: gone at once.
+  // Removes the directory of a claim that has disappeared. That is necessary for claims of older operators,
+  // which have no finalizer.
   env::Task<void> Forget(k8s::ObjectName name);
   env::Task<void> RemoveDirectory(k8s::ObjectName name);
-  // True: it was stopped meanwhile.
+  // Waits until no Pod uses the claim. Returns true if Stop() was called in the meantime.
   env::Task<bool> WaitUntilFree(k8s::ObjectName name);
 
   env::Env& env_;
@@ -44,7 +48,7 @@ class ClaimDirectories {
   k8s::Client& client_;
   const std::string data_directory_;
   const InUse in_use_;
-  std::set<std::string> releasing_;  // uids
+  std::set<std::string> releasing_;  // The uids of the claims for which Release() is running.
   ObjectFollower follower_;
   env::StopSignal stop_;
 };

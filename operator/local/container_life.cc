@@ -14,8 +14,8 @@ namespace {
 
 using k8s::Json;
 
-// A container that has just been started is asked more often than its probe says, so that one that is up in
-// milliseconds counts as such: a quarter later than it is at most.
+// A new container is probed more often than configured, because it may be ready within milliseconds. The
+// interval grows by a quarter each time, so readiness is noticed at most about 25% late.
 constexpr absl::Duration kFirstProbeInterval = absl::Milliseconds(10);
 constexpr size_t kMaxProbeAnswerBytes = size_t{64} << 10;
 
@@ -52,7 +52,7 @@ void ContainerLife::SetWaiting(std::string reason, std::string message) {
   message_ = std::move(message);
 }
 
-// True: it ran and ended.
+// Runs the process until it exits. Returns false if it could not be started.
 env::Task<bool> ContainerLife::RunOnce() {
   started_ms_ = env_.clock.WallTimeMs();
   const uint64_t output_begin = BeginContainerLog(env_.file_system, settings_.plan.log_file);
@@ -177,7 +177,7 @@ env::Task<void> ContainerLife::ProbeLoop(std::shared_ptr<ContainerLife> self, st
     const Status probed = co_await self->Probe(plan);
     if (run->ended.stopped() || run->terminating) co_return;
     const env::MonotonicTime now = self->env_.clock.Now();
-    // The hurried attempts before the first success don't count as failures.
+    // The additional early probes must not count as failures, so at most one failure counts in each period.
     if (probed.ok() || now >= next_counted) {
       next_counted = now + plan.period;
       if (probed.ok()) interval = plan.period;

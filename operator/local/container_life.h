@@ -1,5 +1,5 @@
-// The life of one container of the local mode: its process, probes, restarts and end, as the kubelet does it.
-// One executor.
+// Runs one container of local mode as a child process. Like the kubelet, it probes, restarts and terminates
+// the container. The classes are not thread-safe and must be used on one executor.
 #pragma once
 
 #include <cstdint>
@@ -16,30 +16,30 @@
 
 namespace dohle::local {
 
-// Kubernetes' back-off between restarts: the first at once, then 10 s doubling to 5 min; forgotten after 10
-// min of running.
+// The restart back-off of Kubernetes. The first restart is immediate. Then the delay doubles from 10 seconds
+// to 5 minutes. It is reset after the container has run for 10 minutes.
 inline constexpr absl::Duration kFirstRestartDelay = absl::Seconds(10);
 inline constexpr absl::Duration kMaxRestartDelay = absl::Minutes(5);
 inline constexpr absl::Duration kForgetRestartsAfter = absl::Minutes(10);
 
 enum class RestartPolicy { kAlways, kOnFailure, kNever };
 
-// When to restart, decided purely.
+// Computes the delay before each restart.
 class RestartBackOff {
  public:
-  // It ran for so long and ended: how long to wait before it is started again.
+  // Records that the container exited after running for `ran`, and returns the delay before its restart.
   absl::Duration Ended(absl::Duration ran);
 
  private:
   int restarts_ = 0;
 };
 
-// What results of a probe mean: a change after so many in a row.
+// Applies a probe's thresholds to its consecutive results.
 class ProbeCounter {
  public:
   ProbeCounter(int failure_threshold, int success_threshold)
       : failure_threshold_(failure_threshold), success_threshold_(success_threshold) {}
-  // Whether a threshold is reached now: true = succeeded, false = failed, nothing = no change.
+  // Records one result. Returns that result if it has occurred often enough in a row, and otherwise nothing.
   std::optional<bool> Report(bool success);
 
  private:
@@ -49,39 +49,42 @@ class ProbeCounter {
   int failures_ = 0;
 };
 
+// An instance must be owned by a std::shared_ptr.
 class ContainerLife : public std::enable_shared_from_this<ContainerLife> {
  public:
   struct Settings {
     ContainerPlan plan;
     std::string pod_ip;
-    std::string label;  // for the log: "default/broker-0/broker"
+    std::string label;  // The name in log messages, such as "default/broker-0/broker".
     RestartPolicy restart_policy = RestartPolicy::kAlways;
-    absl::Duration liveness_grace;  // before a container that failed its probe is killed
-    int restarts = 0;               // so many there were before
+    // The grace period for a container that fails its liveness or startup probe.
+    absl::Duration liveness_grace;
+    int restarts = 0;  // The initial restart count.
   };
-  // `on_change`: its status is another. Called until Run has ended.
+  // `on_change` is called whenever the container's status changes, until Run() returns. `env`, `executor` and
+  // `launcher` must outlive this object.
   ContainerLife(env::Env& env, env::Executor& executor, env::ProcessLauncher& launcher, Settings settings,
                 std::function<void()> on_change);
 
-  // Starts, restarts; ends when it is stopped or has ended for good.
+  // Starts and restarts the container. Completes after Stop(), or when the restart policy allows no restart.
   env::Task<void> Run();
-  // Ends it: what preStop says, SIGTERM, and SIGKILL `grace` after the call. A second call can only shorten
-  // the grace.
+  // Terminates the container. Waits for the preStop delay, sends SIGTERM, and sends SIGKILL when `grace` has
+  // passed since the call. A second call can only shorten the grace period.
   void Stop(absl::Duration grace);
 
   bool ready() const { return ready_ && running(); }
   bool running() const { return state_ == State::kRunning; }
-  // It ended and won't be started again.
+  // Returns true if the container has exited and will not be restarted.
   bool ended() const { return state_ == State::kTerminated; }
   bool succeeded() const { return ended() && last_exit_.code == 0 && last_exit_.signal == 0; }
   int64_t pid() const;
-  // core/v1 ContainerStatus.
+  // Returns the status as a core/v1 ContainerStatus.
   k8s::Json StatusJson() const;
 
  private:
   enum class State { kWaiting, kRunning, kTerminated };
   enum class ProbeKind { kStartup, kLiveness, kReadiness };
-  // One process: what its probes share.
+  // The state of one process, which its probes share.
   struct RunState {
     std::unique_ptr<env::Process> process;
     env::StopSignal ended;
@@ -92,7 +95,7 @@ class ContainerLife : public std::enable_shared_from_this<ContainerLife> {
   void StartProbes(const std::shared_ptr<RunState>& run, bool started);
   static env::Task<void> ProbeLoop(std::shared_ptr<ContainerLife> self, std::shared_ptr<RunState> run,
                                    ProbePlan plan, ProbeKind kind);
-  // False: the loop is over.
+  // Acts on a probe that has reached a threshold. Returns false if that probe should stop.
   bool Judge(const std::shared_ptr<RunState>& run, ProbeKind kind, bool success);
   static env::Task<void> Terminate(std::shared_ptr<ContainerLife> self, std::shared_ptr<RunState> run,
                                    absl::Duration pre_stop, env::MonotonicTime kill_at);
@@ -117,7 +120,7 @@ class ContainerLife : public std::enable_shared_from_this<ContainerLife> {
   int restarts_ = 0;
   bool has_ended_before_ = false;
   env::ExitStatus last_exit_;
-  std::string last_words_;  // of one that failed
+  std::string last_words_;  // The end of the log, if the last process failed.
   int64_t started_ms_ = 0;
   int64_t last_started_ms_ = 0;
   int64_t last_ended_ms_ = 0;

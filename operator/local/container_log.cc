@@ -16,7 +16,7 @@ StatusOr<std::string> ReadEnd(env::FileSystem& files, const std::string& path, u
   std::string text(size - from, '\0');
   DOHLE_ASSIGN_OR_RETURN(const size_t read, file->ReadAt(from, text.data(), text.size()));
   text.resize(read);
-  // The first line is a piece of one; it may be all that there is.
+  // Drop the truncated first line, unless it is the only one.
   const size_t first = text.find('\n');
   if (from > begin && first != std::string::npos && first + 1 < text.size()) text.erase(0, first + 1);
   return text;

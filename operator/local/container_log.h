@@ -1,4 +1,5 @@
-// The file that a container's output is appended to, over all its restarts.
+// Manages the log file that receives a container's output across its restarts. The functions block on the
+// file system.
 #pragma once
 
 #include <cstdint>
@@ -8,14 +9,16 @@
 
 namespace dohle::local {
 
-inline constexpr uint64_t kMaxContainerLogBytes = uint64_t{10} << 20;  // as the kubelet's containerLogMaxSize
+// The default of the kubelet's containerLogMaxSize.
+inline constexpr uint64_t kMaxContainerLogBytes = uint64_t{10} << 20;
 
-// Before a container starts: a log that has grown too long becomes `path`.1, in place of the one before it.
-// Returns at which byte the output of this start will begin.
+// Prepares the log for a start of the container. If the log exceeds kMaxContainerLogBytes, renames it to
+// `path`.1, which replaces any older file. Returns the offset at which the new output will begin.
 uint64_t BeginContainerLog(env::FileSystem& files, const std::string& path);
 
-// The last lines from `begin` on, 2 KiB at most, as Kubernetes makes a message of them
-// (terminationMessagePolicy: FallbackToLogsOnError). "" if there is none to be had.
+// Returns at most 2 KiB from the end of the log, but nothing before the offset `begin`. The text serves as
+// the termination message, as with terminationMessagePolicy FallbackToLogsOnError. It is empty if the log
+// cannot be read.
 std::string EndOfContainerLog(env::FileSystem& files, const std::string& path, uint64_t begin);
 
 }  // namespace dohle::local

@@ -1,5 +1,5 @@
-// The CustomResourceDefinitions that the operator ships, held by the store in memory: every rule of theirs is
-// understood, and says what it should.
+// Checks that SchemaValidator can evaluate the operator's own CRDs, and that their rules report the expected
+// errors.
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -31,7 +31,7 @@ class CrdAdmissionTest : public testing::Test {
   const SchemaValidator topics_ = SchemaValidator::FromDefinition(api::TopicCrd(), api::kVersion).value();
 };
 
-TEST_F(CrdAdmissionTest, AnEmptyClusterIsCompleted) {
+TEST_F(CrdAdmissionTest, EmptyClusterGetsDefaults) {
   Json cluster = Object(k8s::kClusters, "quickstart", "{}");
   EXPECT_EQ(Refusal(clusters_, cluster), "");
   EXPECT_EQ(k8s::FindString(cluster, "spec.balance.mode"), "Auto");
@@ -40,7 +40,7 @@ TEST_F(CrdAdmissionTest, AnEmptyClusterIsCompleted) {
   EXPECT_EQ(cluster, before) << "what is complete stays as it is";
 }
 
-TEST_F(CrdAdmissionTest, ClustersAreHeldToTheirRules) {
+TEST_F(CrdAdmissionTest, EnforcesClusterRules) {
   const std::pair<const char*, const char*> cases[] = {
       {R"({"borkers": 1})", "spec.borkers: unknown field, did you mean brokers?"},
       {R"({"brokers": "1"})", "spec.brokers: Invalid value: \"1\": must be of type integer"},
@@ -82,7 +82,7 @@ TEST_F(CrdAdmissionTest, UnquotedScalarsAreAccepted) {
   EXPECT_EQ(Refusal(topics_, topic), "");
 }
 
-TEST_F(CrdAdmissionTest, TopicsAreHeldToTheirRules) {
+TEST_F(CrdAdmissionTest, EnforcesTopicRules) {
   Json topic = Object(k8s::kTopics, "orders", R"({"cluster": "quickstart", "partitions": 3})");
   ASSERT_EQ(Refusal(topics_, topic), "");
   const Json before = topic;
@@ -104,7 +104,7 @@ TEST_F(CrdAdmissionTest, TopicsAreHeldToTheirRules) {
   EXPECT_EQ(Refusal(topics_, grown, &before), "");
 }
 
-TEST_F(CrdAdmissionTest, AutoscalingIsThereOnlyIfItIsAskedFor) {
+TEST_F(CrdAdmissionTest, AutoscalingIsAbsentUnlessConfigured) {
   Json cluster = Object(k8s::kClusters, "c", "{}");
   EXPECT_EQ(Refusal(clusters_, cluster), "");
   EXPECT_FALSE(cluster["spec"].contains("autoscaling"));

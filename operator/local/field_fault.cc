@@ -30,7 +30,8 @@ Status StatusOf(const std::vector<FieldFault>& faults) {
     message += fmt::format(", and {} more", faults.size() - kMaxFieldFaults);
   Status status(StatusCode::kInvalidArgument, faults.size() == 1 ? message : "[" + message + "]");
   const std::string text = payload.dump(-1, ' ', false, json::error_handler_t::replace);
-  // By its view: clang mangles the constructor from a string otherwise than the g++ that built the library.
+  // Construct the Cord from a view. Clang mangles the constructor from std::string differently from GCC,
+  // which built Abseil.
   status.SetPayload(kPayload, absl::Cord(absl::string_view(text.data(), text.size())));
   return status;
 }

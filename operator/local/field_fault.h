@@ -1,6 +1,6 @@
-// What is wrong with a field of an object, as the API server words it ("spec.partitions: Invalid value: 0:
-// must be at least 1"), and how it travels with a Status: so that who has the object's text can tell the
-// line. Pure.
+// Validation errors in the API server's wording, such as "spec.partitions: Invalid value: 0: must be at least
+// 1". The errors can be attached to a Status, so that a caller with the manifest's text can find their lines.
+// The functions are pure and may be called on any thread.
 #pragma once
 
 #include <string>
@@ -10,18 +10,18 @@
 
 namespace dohle::local {
 
-inline constexpr size_t kMaxFieldFaults = 20;  // further ones are not told
+inline constexpr size_t kMaxFieldFaults = 20;  // Further errors are only counted.
 
 struct FieldFault {
-  std::string path;     // "spec.listeners[0].port"; "" = the whole object
-  std::string message;  // "Invalid value: 0: must be at least 1"
+  std::string path;     // For example "spec.listeners[0].port". Empty for the whole object.
+  std::string message;  // For example "Invalid value: 0: must be at least 1".
 };
 
-// kInvalidArgument with all of them in the message; OK if there are none.
+// Returns kInvalidArgument with the errors in its message and in a payload, or OK if there are none.
 Status StatusOf(const std::vector<FieldFault>& faults);
-// What StatusOf was made of; empty if it wasn't.
+// Returns the errors that StatusOf() attached to `status`. The result is empty for any other Status.
 std::vector<FieldFault> FaultsOf(const Status& status);
-// `status` with another message, faults kept.
+// Returns `status` with another message, but with the same code and the same attached errors.
 Status WithMessage(const Status& status, const std::string& message);
 
 }  // namespace dohle::local

@@ -13,10 +13,10 @@ using k8s::Json;
 
 struct ListKeys {
   std::string_view path;
-  std::array<std::string_view, 2> keys;  // none: a set
+  std::array<std::string_view, 2> keys;  // Empty if the list is a set.
 };
-// x-kubernetes-list-type and -list-map-keys of the kinds in kinds.cc. The paths mean one thing in all of
-// them.
+// The values of x-kubernetes-list-type and x-kubernetes-list-map-keys for the kinds in kinds.cc. One table is
+// enough, because each path has the same meaning in all kinds.
 constexpr std::array<ListKeys, 20> kLists{{
     {"metadata.finalizers", {}},
     {"metadata.ownerReferences", {"uid"}},
@@ -52,7 +52,7 @@ const ListKeys* FindKeys(const std::string& path) {
   return found == kLists.end() ? nullptr : found;
 }
 
-// Which item of a keyed list it is; "" if it lacks a key.
+// Returns the identity of an item in a keyed list, or an empty string if the item lacks a key.
 std::string IdOf(const Json& item, const ListKeys& list) {
   if (list.keys[0].empty()) return item.is_string() ? item.get<std::string>() : "";
   if (!item.is_object()) return "";
@@ -63,7 +63,7 @@ std::string IdOf(const Json& item, const ListKeys& list) {
     if (found != item.end()) {
       id.push_back(*found);
     } else if (key == "protocol") {
-      id.push_back("TCP");  // the default of both kinds of ports
+      id.push_back("TCP");  // The default for both container ports and Service ports.
     } else {
       return "";
     }
@@ -80,14 +80,14 @@ Shape ShapeOf(const Json& value, const std::string& path) {
   return keyed ? Shape::kList : Shape::kLeaf;
 }
 
-// A node that has children: a map, or a list whose items have keys.
+// Gives uniform access to the children of a map or a keyed list.
 class Node {
  public:
   Node(Shape shape, std::string path) : shape_(shape), path_(std::move(path)) {
     if (shape_ == Shape::kList) keys_ = FindKeys(path_);
   }
 
-  // What the children's paths begin with; items of a list share the list's.
+  // Returns the path of a child. Paths contain no indices, so the items of a list have the list's own path.
   std::string PathOf(const std::string& id) const { return shape_ == Shape::kMap ? Below(path_, id) : path_; }
   template <typename J>
   J* Child(J& node, const std::string& id) const {
@@ -124,8 +124,8 @@ class Node {
   const ListKeys* keys_ = nullptr;
 };
 
-// A struct of the schema, and not a map of names that anybody may add to: when nobody names it any more it
-// goes with what was set in it by default.
+// Returns true if `path` is a struct with fixed fields rather than a map with arbitrary keys. When no manager
+// owns a struct any more, it is removed as a whole, including its defaulted fields.
 bool IsStruct(const std::string& path) {
   constexpr std::array<std::string_view, 8> kMaps = {
       "config", "nodeSelector", "matchLabels", "labels", "annotations", "selector", "limits", "requests"};
@@ -169,7 +169,7 @@ void Remove(Json& live, const Json& previous, const Json* next, const std::vecto
     if (live_child == nullptr) continue;
     const Json* previous_child = node.Child(previous, id);
     const Json* next_child = next == nullptr ? nullptr : node.Child(*next, id);
-    if (next_child != nullptr && next_child->is_null()) next_child = nullptr;  // left blank
+    if (next_child != nullptr && next_child->is_null()) next_child = nullptr;  // Null means omitted.
     std::vector<const Json*> other_children;
     for (const Json* other : others) {
       if (ShapeOf(*other, path) != shape) continue;

@@ -1,10 +1,12 @@
-// Server-side apply (Kubernetes: "Server-Side Apply", structured-merge-diff): what an object becomes when a
-// field manager applies its fields. Pure.
+// The merge logic of server-side apply, after Kubernetes' structured-merge-diff. The functions are pure and
+// may be called on any thread.
 //
-// What a manager owns is kept as what it applied last. Lists are merged by the keys that Kubernetes' schemas
-// declare (containers by name, ports by port and protocol, conditions by type, ...), finalizers as a set,
-// other lists are replaced whole. In contrast to a real server only apply takes ownership: create, replace
-// and patch change values, and the managers stay.
+// The fields that a manager owns are represented by the object that it applied last. Lists are merged by the
+// keys that the Kubernetes schemas declare, for example containers by name, ports by port and protocol, and
+// conditions by type. Finalizers are merged as a set, and all other lists are replaced as a whole.
+//
+// Unlike on a real API server, only an apply takes ownership. A create, replace or patch changes values but
+// leaves their ownership unchanged.
 #pragma once
 
 #include <string>
@@ -14,14 +16,16 @@
 
 namespace dohle::local {
 
-// `live` with the fields of `applied` set. Nulls in `applied` are as if they weren't there.
+// Returns `live` with the fields of `applied` set. Null values in `applied` are ignored.
 k8s::Json MergeFields(const k8s::Json& live, const k8s::Json& applied);
 
-// Removes from `live` what `previous` names and `applied` doesn't, unless one of `others` names it.
+// Removes the fields from `live` that a manager applied in `previous` but omits in `applied`. A field is kept
+// if one of the `others`, which are the objects of the other managers, contains it.
 void RemoveFields(k8s::Json& live, const k8s::Json& previous, const k8s::Json& applied,
                   const std::vector<k8s::Json>& others);
 
-// Takes out of `other` the fields that `applied` gives another value; returns their paths.
+// Removes the fields from `other`, the object of another manager, to which `applied` gives a different value.
+// Returns the paths of these conflicting fields.
 std::vector<std::string> TakeOver(k8s::Json& other, const k8s::Json& applied);
 
 }  // namespace dohle::local

@@ -23,7 +23,7 @@ TEST(FieldOwnership, MergesListsByTheirKeys) {
       {"name":"b","image":"1"}], "args":["3"]}})"));
 }
 
-TEST(FieldOwnership, AnItemWithoutItsKeyMakesTheListAWhole) {
+TEST(FieldOwnership, ReplacesListIfItemLacksKey) {
   const Json live = k8s::ReadJson(R"({"status":{"conditions":[{"type":"Ready","status":"True"}]}})");
   const Json applied = k8s::ReadJson(R"({"status":{"conditions":[{"status":"False"}]}})");
   EXPECT_EQ(MergeFields(live, applied), applied);
@@ -35,7 +35,7 @@ TEST(FieldOwnership, FinalizersAreASet) {
   EXPECT_EQ(MergeFields(live, applied), k8s::ReadJson(R"({"metadata":{"finalizers":["c","b","a"]}})"));
 }
 
-TEST(FieldOwnership, RemovesWhatIsNamedNoMore) {
+TEST(FieldOwnership, RemovesOmittedFields) {
   Json live = k8s::ReadJson(R"({"a":{"x":1,"y":2},"b":{"z":3},"spec":{"containers":[
       {"name":"a","image":"1","defaulted":true},{"name":"b"}]}})");
   const Json previous = k8s::ReadJson(R"({"a":{"x":1,"y":2},"b":{"z":3},"spec":{"containers":[
@@ -45,7 +45,7 @@ TEST(FieldOwnership, RemovesWhatIsNamedNoMore) {
   EXPECT_EQ(live, k8s::ReadJson(R"({"a":{"x":1},"b":{"z":3},"spec":{"containers":[{"name":"b"}]}})"));
 }
 
-TEST(FieldOwnership, WhatIsLeftBlankIsNamedNoMore) {
+TEST(FieldOwnership, TreatsNullAsOmitted) {
   Json live = k8s::ReadJson(R"({"spec": {"image": "x", "brokers": 3}})");
   const Json previous = live;
   const Json applied = k8s::ReadJson(R"({"spec": {"image": null, "brokers": 3}})");
@@ -53,20 +53,20 @@ TEST(FieldOwnership, WhatIsLeftBlankIsNamedNoMore) {
   EXPECT_EQ(live, k8s::ReadJson(R"({"spec": {"brokers": 3}})"));
 }
 
-TEST(FieldOwnership, WhatIsEmptyAfterwardsGoesToo) {
+TEST(FieldOwnership, RemovesParentsThatBecomeEmpty) {
   Json live = k8s::ReadJson(R"({"spec":{"resources":{"limits":{"cpu":"1"}}}})");
   RemoveFields(live, live, k8s::ReadJson(R"({"spec":{}})"), {});
   EXPECT_EQ(live, k8s::ReadJson(R"({"spec":{}})"));
 }
 
-TEST(FieldOwnership, TellsWhatItTakesOver) {
+TEST(FieldOwnership, ReportsConflictingFields) {
   Json other = k8s::ReadJson(R"({"spec":{"n":1,"m":2,"containers":[{"name":"a","image":"1"}]}})");
   const Json applied = k8s::ReadJson(R"({"spec":{"n":2,"m":2,"containers":[{"name":"a","image":"2"}]}})");
   EXPECT_EQ(TakeOver(other, applied), (std::vector<std::string>{".spec.containers.image", ".spec.n"}));
   EXPECT_EQ(other, k8s::ReadJson(R"({"spec":{"m":2,"containers":[{"name":"a"}]}})"));
 }
 
-TEST(FieldOwnership, AStructThatNobodyNamesGoesWithItsDefaultsAMapKeepsWhatOthersPutIn) {
+TEST(FieldOwnership, RemovesUnownedStructWithDefaultsButKeepsOtherMapKeys) {
   Json live = k8s::ReadJson(R"({"spec":{"grow":{"max":1,"percent":80},"config":{"a":"1","b":"2"}}})");
   const Json previous = k8s::ReadJson(R"({"spec":{"grow":{"max":1},"config":{"a":"1"}}})");
   RemoveFields(live, previous, k8s::ReadJson(R"({"spec":{}})"), {});

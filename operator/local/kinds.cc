@@ -12,8 +12,8 @@ namespace {
 
 using k8s::Json;
 
-// Of the Kubernetes API: validation.DNS1123SubdomainMaxLength, DNS1123LabelMaxLength, LabelValueMaxLength,
-// TotalAnnotationSizeLimitB.
+// These limits are DNS1123SubdomainMaxLength, DNS1123LabelMaxLength (also LabelValueMaxLength) and
+// TotalAnnotationSizeLimitB in the Kubernetes API.
 constexpr size_t kMaxSubdomain = 253;
 constexpr size_t kMaxLabel = 63;
 constexpr size_t kMaxAnnotationBytes = size_t{256} << 10;
@@ -49,7 +49,7 @@ bool IsSubdomain(std::string_view text) {
   for (;;) {
     const size_t dot = text.find('.');
     const std::string_view part = text.substr(0, dot);
-    // Unlike a label a part may be as long as the whole.
+    // Kubernetes does not limit the parts of a subdomain to the length of a label.
     if (part.empty() || !IsAlphanumeric(part.front()) || !IsAlphanumeric(part.back())) return false;
     if (!std::all_of(part.begin(), part.end(), [](char c) { return IsAlphanumeric(c) || c == '-'; }))
       return false;
@@ -58,7 +58,7 @@ bool IsSubdomain(std::string_view text) {
   }
 }
 
-// The name part of a label's key, or its value.
+// Returns true if `text` is valid as the name part of a label's key, or as a label's value.
 bool IsQualified(std::string_view text) {
   return !text.empty() && text.size() <= kMaxLabel && IsAlphanumeric(Lower(text.front())) &&
          IsAlphanumeric(Lower(text.back())) && std::all_of(text.begin(), text.end(), [](char c) {

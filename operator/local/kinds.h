@@ -1,4 +1,5 @@
-// The kinds of objects that the store in memory knows, and the rules of names that hold for all. Pure.
+// The kinds of objects that ApiStore supports, and the validation of their metadata. The functions are pure
+// and may be called on any thread.
 #pragma once
 
 #include <span>
@@ -12,18 +13,21 @@ namespace dohle::local {
 
 struct Kind {
   k8s::Resource resource;
-  bool has_status = false;       // status is a subresource: other writes leave it alone
-  std::string_view scale_field;  // of spec, what the scale subresource's spec.replicas stands for; "" = none
-  bool graceful_deletion = false;  // who runs it says when it is gone (delete with a grace period of 0)
+  bool has_status = false;  // If true, the status is a subresource, and other writes do not change it.
+  // The field of the spec that the scale subresource exposes as spec.replicas. Empty if the kind has no scale
+  // subresource.
+  std::string_view scale_field;
+  // If true, a deleted object remains until the kubelet deletes it again with a grace period of 0.
+  bool graceful_deletion = false;
 };
 
 std::span<const Kind> AllKinds();
-// Null if there is none. The result lives as long as the program.
+// Return the kind, or null if it is not supported. The result is valid for the lifetime of the program.
 const Kind* FindKind(const k8s::Resource& resource);
 const Kind* FindKind(std::string_view api_version, std::string_view kind);
 
-// The metadata that its writer chooses: the name (RFC 1123 subdomain; labels where Kubernetes wants one), the
-// namespace, labels and annotations. kInvalidArgument with the field's path.
+// Validates the name (an RFC 1123 subdomain, or a label for Services and Namespaces), the namespace, the
+// labels and the annotations of `object`. Returns kInvalidArgument with the path of an invalid field.
 Status CheckMetadata(const Kind& kind, const k8s::Json& object);
 
 }  // namespace dohle::local

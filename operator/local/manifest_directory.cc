@@ -18,7 +18,7 @@ using k8s::Json;
 constexpr int kAppliesInTurn = 50;
 constexpr size_t kMaxListedKeptResources = 20;
 
-// The path that begins a message of the API, as in "metadata.name: Invalid value: ...".
+// Returns the field path at the start of an error message such as "metadata.name: Invalid value: ...".
 std::string FieldAtBegin(std::string_view message) {
   const size_t colon = message.find(": ");
   if (colon == std::string_view::npos) return "";
@@ -27,7 +27,7 @@ std::string FieldAtBegin(std::string_view message) {
   return is_path && field.find(' ') == std::string_view::npos ? std::string(field) : "";
 }
 
-// Whether trying again without a change may help.
+// Returns true if the error is transient, so that a retry may succeed.
 bool MayPass(const Status& status) {
   return status.code() == StatusCode::kUnavailable || status.code() == StatusCode::kDeadlineExceeded ||
          status.code() == StatusCode::kResourceExhausted;
@@ -76,9 +76,9 @@ StatusOr<std::pair<int64_t, uint64_t>> ManifestDirectory::SignatureOf(const std:
 bool ManifestDirectory::Scan() {
   const StatusOr<std::vector<env::DirectoryEntry>> entries = env_.file_system.List(directory_);
   directory_fault_ = entries.ok() ? "" : std::string(Message(entries.status()));
-  // What can't be listed is not empty.
+  // A directory that cannot be listed must not be treated as empty.
   if (!entries.ok()) return false;
-  // The first look has none before it to agree with.
+  // The first scan always counts as a change.
   bool changed = !std::exchange(looked_, true);
   std::set<std::string> seen;
   for (const env::DirectoryEntry& entry : *entries) {
@@ -212,8 +212,8 @@ env::Task<void> ManifestDirectory::ApplyItem(const std::string& name, Item& item
   Json object = k8s::ReadJson(item.object);
   const StatusOr<Json> applied = co_await client_.Apply(item.key.first->resource, std::move(object), options);
   item.faults.clear();
-  // Taken out and put back: what is on its way out takes this along, or refuses it for what it was. So it is
-  // applied again until it makes a new one.
+  // The document may have been restored while its old object is still being deleted. The apply then either
+  // disappears with that object or is rejected because of it, so repeat it until it creates a new object.
   bool deleting = applied.ok() && k8s::Find(*applied, "metadata.deletionTimestamp") != nullptr;
   const bool refused = !applied.ok() && !MayPass(applied.status());
   if (refused) deleting = co_await IsBeingDeleted(item.key);
@@ -332,7 +332,7 @@ env::Task<void> ManifestDirectory::Synchronise() {
       if (item.settled) continue;
       co_await ApplyItem(name, item);
       settled = settled && item.settled;
-      // The store answers at once: others on this executor are to get on too.
+      // The store never suspends, so yield from time to time to let other work run on this executor.
       if (++applied % kAppliesInTurn != 0) continue;
       const bool stopped = co_await stop_.SleepFor(absl::ZeroDuration());
       if (stopped) co_return;

@@ -1,9 +1,9 @@
 // Applies a directory of manifests to the store, like a repeated `kubectl apply`, with the field manager
 // "local-manifests". All calls must come from one executor.
 //
-// The content of the files never deletes anything, because a missing document cannot be told from a typo, a
-// half-written file or a move between files. A resource that no manifest describes is kept and reported. Only
-// a deletion request (deletion_request.h) deletes a resource.
+// The content of the files never deletes anything, because a missing document cannot be distinguished from a
+// typo, a half-written file or a move between files. A resource that no manifest describes is kept and
+// reported. Only a deletion request (deletion_request.h) deletes a resource.
 #pragma once
 
 #include <cstdint>
@@ -26,18 +26,18 @@
 namespace dohle::local {
 
 inline constexpr const char* kManifestManager = "local-manifests";
-// Which file of the directory an object comes from.
+// The annotation that records the file from which an object was applied.
 inline constexpr const char* kManifestAnnotation = "dohle.dev/manifest";
 inline constexpr absl::Duration kManifestPollInterval = absl::Milliseconds(500);
 inline constexpr size_t kMaxManifestFiles = 1000;
 
 struct ManifestFault {
-  std::string file;  // in the directory
+  std::string file;  // The name of the file in the directory, or the directory itself.
   int line = 1;
-  std::string field;  // "" if it isn't about one
+  std::string field;  // Empty if the error is not about one field.
   std::string sentence;
 };
-// "FILE:LINE: FIELD: sentence"
+// Formats the error as "FILE:LINE: FIELD: message".
 std::string ToString(const ManifestFault& fault);
 
 // Returns true if a file with this name is read as a manifest.
@@ -47,16 +47,16 @@ std::string CommandLineName(const k8s::ObjectName& name);
 
 class ManifestDirectory {
  public:
-  // Told what is wrong whenever that changes; empty: nothing any more.
+  // Is called with all current errors whenever they change. An empty list means that all are resolved.
   using OnFaults = std::function<void(const std::vector<ManifestFault>&)>;
 
-  // `client` and `env` outlive it. Objects without a namespace get `ns`.
+  // `env` and `client` must outlive this object. Objects without a namespace are placed in `ns`.
   ManifestDirectory(env::Env& env, k8s::Client& client, std::string directory, OnFaults on_faults,
                     std::string ns = "default");
 
   // Applies the files that have changed, and carries out the deletion requests. The directory need not exist.
   env::Task<void> Synchronise();
-  // Does so every kManifestPollInterval until Stop. Once.
+  // Calls Synchronise() every kManifestPollInterval until Stop(). Call it only once.
   env::Task<void> Run();
   void Stop() { stop_.Stop(); }
 
@@ -66,28 +66,28 @@ class ManifestDirectory {
   using Key = std::pair<const Kind*, k8s::ObjectName>;
   struct Item {
     Key key;
-    std::string object;  // as it is applied, JSON: there may be thousands
+    std::string object;  // The JSON to apply. It is kept as text to save memory.
     int line = 1;
     int name_line = 1;
-    std::map<std::string, int> lines;  // until it is applied; YamlDocument's
-    bool settled = false;              // applied to what stays, or refused for good
+    std::map<std::string, int> lines;  // A copy of YamlDocument::lines, until the item is applied.
+    bool settled = false;              // True if the item was applied or permanently rejected.
     std::vector<ManifestFault> faults;
   };
   struct File {
-    std::pair<int64_t, uint64_t> signature;  // modification time, size
+    std::pair<int64_t, uint64_t> signature;  // The modification time and the size.
     std::vector<Item> items;
-    std::vector<ManifestFault> faults;  // of what became no item
+    std::vector<ManifestFault> faults;  // The errors and warnings that belong to no item.
     // True until the next scan if the last line is incomplete. The file may be half written, and a truncated
     // number such as a retention time is still valid.
     bool postponed = false;
   };
 
-  // True: something changed.
+  // Reads the files that have changed. Returns true if there were any.
   bool Scan();
   StatusOr<std::pair<int64_t, uint64_t>> SignatureOf(const std::string& path) const;
   File ReadFile(const std::string& name) const;
   void AddItem(const std::string& name, YamlDocument document, File& file) const;
-  // What is as it was needn't be applied again.
+  // Marks the items that are unchanged since `before`, so that they are not applied again.
   static void KeepSettled(const File& before, File& file);
   static int LineOf(const Item& item, const std::string& path);
   void FindDuplicates();
@@ -108,7 +108,8 @@ class ManifestDirectory {
   bool looked_ = false;
   bool kept_is_stale_ = true;
   std::vector<ManifestFault> kept_;  // Notices about the resources that no manifest describes any more.
-  bool done_ = false;  // until a file changes: thousands of objects aren't gone through for nothing
+  // True if there is no work until a file changes. It avoids iterating over thousands of items in every poll.
+  bool done_ = false;
   std::vector<ManifestFault> faults_;
   std::string directory_fault_;
   std::string told_;

@@ -49,13 +49,13 @@ class ManifestDirectoryTest : public StoreTest {
       co_return true;
     };
     EXPECT_TRUE(Do(run(manifests_.get())));
-    world().RunFor(absl::Milliseconds(10));  // so that the next file has another time
+    world().RunFor(absl::Milliseconds(10));  // This gives the next file a new modification time.
   }
   void RequestDeletion(const std::string& topic, const std::string& uid = "") {
     const std::vector<DeletionRequest> requests = {{FindKind(k8s::kTopics), {"default", topic}, uid}};
     ASSERT_TRUE(StoreDeletionRequests(node().env(), "/manifests", requests).ok());
   }
-  // "NAME=PARTITIONS ..."
+  // Returns "NAME=PARTITIONS " for each stored Topic.
   std::string Topics() {
     std::string topics;
     const k8s::ListPage page = Do(store().List(k8s::kTopics, {})).value();
@@ -149,8 +149,8 @@ TEST_F(ManifestDirectoryTest, AnUnreadableDirectoryDeletesNothing) {
   EXPECT_THAT(told_, testing::StartsWith("/manifests:1: "));
 }
 
-// As `generate > FILE` does it: truncated, then written piece by piece.
-TEST_F(ManifestDirectoryTest, AFileThatIsWrittenAnewDeletesNothing) {
+// Simulates `generate > FILE`, which truncates the file and then writes it in pieces.
+TEST_F(ManifestDirectoryTest, RewritingAFileDeletesNothing) {
   const std::string text = Topic("a", 1) + "---\n" + Topic("b", 1) + "---\n" + Topic("c", 1);
   Write("a.yaml", text);
   Synchronise();
@@ -162,7 +162,7 @@ TEST_F(ManifestDirectoryTest, AFileThatIsWrittenAnewDeletesNothing) {
   Write("a.yaml", text);
   for (int i = 0; i < 3; ++i) Synchronise();
   EXPECT_EQ(Topics(), "a=1 b=1 c=1 ");
-  // An editor that removes it and writes it again.
+  // Some editors remove the file and then write it again.
   Remove("a.yaml");
   Synchronise();
   Write("a.yaml", text);
@@ -187,8 +187,8 @@ TEST_F(ManifestDirectoryTest, AnEmptyOrRemovedFileDeletesNothing) {
   EXPECT_EQ(told_, "");
 }
 
-// A Topic takes its time to go: its operator deletes the topic first.
-TEST_F(ManifestDirectoryTest, WhatIsPutBackWhileItIsDeletedIsMadeAnew) {
+// Deleting a Topic takes time, because the operator deletes the Kafka topic first.
+TEST_F(ManifestDirectoryTest, RecreatesResourceThatIsRestoredDuringDeletion) {
   store().AddRule(k8s::kTopics, [](Json& object, const Json* before) {
     const int64_t partitions = before == nullptr ? 0 : k8s::FindInt(*before, "spec.partitions", 0);
     if (k8s::FindInt(object, "spec.partitions", 0) >= partitions) return OkStatus();
@@ -214,7 +214,7 @@ TEST_F(ManifestDirectoryTest, WhatIsPutBackWhileItIsDeletedIsMadeAnew) {
   EXPECT_EQ(Topics(), "a=3 b=1 ");
 }
 
-TEST_F(ManifestDirectoryTest, OthersObjectsAndFieldsStay) {
+TEST_F(ManifestDirectoryTest, PreservesObjectsAndFieldsOfOtherManagers) {
   Json other = k8s::NewObject(k8s::kTopics, {"default", "other"});
   other["spec"]["partitions"] = 5;
   ASSERT_TRUE(Do(store().Create(k8s::kTopics, other)).ok());
@@ -229,7 +229,7 @@ TEST_F(ManifestDirectoryTest, OthersObjectsAndFieldsStay) {
   EXPECT_EQ(stored["metadata"]["labels"]["theirs"], "yes");
 }
 
-TEST_F(ManifestDirectoryTest, TellsMistakesWithFileLineAndField) {
+TEST_F(ManifestDirectoryTest, ReportsErrorsWithFileLineAndField) {
   Write("a.yaml", Topic("a", 0) + "---\n" + Topic("b", 2) +
                       "---\nx: [\n---\nkind: Pod\n---\napiVersion: v1\nkind: Thing\n---\n" + Topic("Big", 1));
   Write("b.yaml", "\n" + Topic("b", 3));
@@ -257,7 +257,7 @@ TEST_F(ManifestDirectoryTest, AMistakeDeletesNothing) {
   EXPECT_EQ(Topics(), "a=2 b=1 ");
 }
 
-TEST_F(ManifestDirectoryTest, WhatWasMovedToAFileWithAMistakeStays) {
+TEST_F(ManifestDirectoryTest, KeepsResourceThatMovedToInvalidFile) {
   Write("a.yaml", Topic("a", 1) + "---\n" + Topic("b", 1));
   Synchronise();
   Write("a.yaml", Topic("a", 1));
@@ -268,7 +268,7 @@ TEST_F(ManifestDirectoryTest, WhatWasMovedToAFileWithAMistakeStays) {
   EXPECT_THAT(told_, testing::HasSubstr("Topic b is kept"));
 }
 
-TEST_F(ManifestDirectoryTest, AFileTooManyDeletesNothing) {
+TEST_F(ManifestDirectoryTest, ExceedingFileLimitDeletesNothing) {
   for (size_t i = 0; i < kMaxManifestFiles; ++i)
     Write(fmt::format("t{:04}.yaml", i), i + 1 == kMaxManifestFiles ? Topic("last", 1) : "");
   for (int i = 0; i < 2; ++i) Synchronise();
@@ -291,7 +291,7 @@ TEST_F(ManifestDirectoryTest, AFileThatIsMissingAtTheStartDeletesNothing) {
   EXPECT_THAT(told_, testing::HasSubstr("Topic a is kept"));
 }
 
-TEST_F(ManifestDirectoryTest, WatchesByItself) {
+TEST_F(ManifestDirectoryTest, RunPollsTheDirectory) {
   env::Spawn(executor(), manifests_->Run());
   Write("a.yaml", Topic("a", 1));
   world().RunFor(absl::Seconds(1));

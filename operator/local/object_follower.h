@@ -1,5 +1,6 @@
-// Keeps up with all objects of one kind: list, watch, and list again when the watch is lost. For the parts of
-// the local mode; the operator's own informers are runtime's. One executor.
+// Caches all objects of one kind for the components of local mode. It lists and watches the objects, and
+// lists them again if the watch fails. The operator itself uses runtime/informer.h instead. The class is not
+// thread-safe and must be used on one executor.
 #pragma once
 
 #include <functional>
@@ -15,16 +16,16 @@ namespace dohle::local {
 class ObjectFollower {
  public:
   using Objects = std::map<k8s::ObjectName, std::shared_ptr<const k8s::Json>>;
-  // `object` is as it is now, or null once it is gone: then `before` is its last state.
+  // Reports a change. `object` is null if the object was deleted, and `before` is null if it is new.
   using OnChange =
       std::function<void(const k8s::ObjectName& name, const std::shared_ptr<const k8s::Json>& object,
                          const std::shared_ptr<const k8s::Json>& before)>;
 
-  // `client` outlives it. `on_change` is called from Run.
+  // `client` must outlive this object. `on_change` is called from Run().
   ObjectFollower(k8s::Client& client, k8s::Resource resource, OnChange on_change)
       : client_(client), resource_(resource), on_change_(std::move(on_change)) {}
 
-  // Until Stop. Once; this object outlives it.
+  // Runs until Stop(). Call it only once. This object must outlive the coroutine.
   env::Task<void> Run();
   void Stop();
 

@@ -15,16 +15,16 @@ namespace {
 using k8s::Json;
 constexpr size_t kChecksumCharacters = 8;
 
-constexpr size_t kPieceBytes = size_t{256} << 10;  // of what is read or written at once
+constexpr size_t kPieceBytes = size_t{256} << 10;  // The size of one read or write.
 
 std::string Line(std::string_view record) { return fmt::format("{:08x} {}\n", Crc32c(record), record); }
 
-// The lines of a file, read piece by piece.
+// Reads the lines of a file without loading all of it.
 class LineReader {
  public:
   explicit LineReader(const env::File& file) : file_(file) {}
 
-  // False at the end. `whole`: it ends with a line feed, which isn't in `line`.
+  // Reads the next line without its newline, and sets `*whole` if it had one. Returns false at the end.
   StatusOr<bool> Next(std::string_view* line, bool* whole) {
     size_t end = text_.find('\n', begin_);
     while (end == std::string::npos) {
@@ -40,7 +40,7 @@ class LineReader {
     begin_ += line->size() + (*whole ? 1 : 0);
     return *whole || !line->empty();
   }
-  // Whether nothing comes after what Next returned last, which stays where it is.
+  // Returns true if the line that Next() returned last is the final one. That line remains valid.
   StatusOr<bool> AtEnd() const {
     if (begin_ < text_.size()) return false;
     char next = 0;
@@ -59,9 +59,9 @@ class LineReader {
   }
 
   const env::File& file_;
-  uint64_t position_ = 0;  // of what is read next
+  uint64_t position_ = 0;  // The file offset of the next read.
   std::string text_;
-  size_t begin_ = 0;  // of what Next hasn't returned yet
+  size_t begin_ = 0;  // The start of the unread part of text_.
 };
 
 StatusOr<Json> ParseLine(std::string_view line) {
@@ -123,7 +123,7 @@ Status ObjectLog::Append(std::string_view record) {
   const std::string line = Line(record);
   const Status written = file_->WriteAt(bytes_, line);
   if (!written.ok()) {
-    // Half a line must not stand before the next one.
+    // Remove a partial line, which would otherwise corrupt the next record.
     file_->Truncate(bytes_).IgnoreError();
     return written;
   }
@@ -152,7 +152,7 @@ Status ObjectLog::Rewrite(
   DOHLE_RETURN_IF_ERROR(written);
   DOHLE_RETURN_IF_ERROR(file->Sync());
   DOHLE_RETURN_IF_ERROR(file_system_.Rename(draft, path_));
-  // From here on the draft is the log.
+  // The temporary file has become the log, so switch to it even if the directory sync fails.
   file_ = std::move(file);
   bytes_ = rewritten_bytes_ = bytes;
   return file_system_.SyncDirectory(env::ParentPath(path_));

@@ -1,6 +1,8 @@
-// What the store in memory keeps on disk: a log of JSON records, one a line with its checksum, replayed at
-// the start and rewritten when most of it is out of date. What Append returned OK for is there after a kill
-// -9; a power cut may take the last seconds. One thread.
+// The on-disk log of ObjectStore. Each line holds a checksum and one JSON record. The log is replayed at
+// startup and is rewritten when most of it is obsolete.
+//
+// Append() does not sync. An appended record survives a crash of the process, but a power failure may lose
+// the last seconds. The class is not thread-safe.
 #pragma once
 
 #include <functional>
@@ -18,19 +20,19 @@ inline constexpr uint64_t kMaxLogBytes = uint64_t{512} << 20;
 
 class ObjectLog {
  public:
-  // Replays `directory`/objects.log, which is made if absent. A last line that was cut off is dropped, with a
-  // warning. kDataLoss: it is damaged elsewhere; kOutOfRange: it has more than kMaxLogBytes; what `replay`
-  // returns ends it.
+  // Opens or creates `directory`/objects.log, and passes each record to `replay`. An incomplete or damaged
+  // last line is dropped with a warning. Returns kDataLoss if another line is damaged or `replay` fails, and
+  // kOutOfRange if the log exceeds kMaxLogBytes. `file_system` must outlive the log.
   static StatusOr<std::unique_ptr<ObjectLog>> Open(env::FileSystem& file_system, const std::string& directory,
                                                    const std::function<Status(const k8s::Json&)>& replay);
 
-  // `record` is JSON on one line.
+  // Appends `record`, which must be JSON without a newline.
   Status Append(std::string_view record);
-  // Replaces everything by the records that `write` adds, atomically, and syncs.
+  // Atomically and durably replaces the log with the records that `write` passes to `add`.
   Status Rewrite(const std::function<void(const std::function<void(std::string_view record)>& add)>& write);
 
   uint64_t bytes() const { return bytes_; }
-  // What it had after the last rewrite, or at the start.
+  // Returns the size of the log after the last Rewrite(), or after Open().
   uint64_t rewritten_bytes() const { return rewritten_bytes_; }
 
  private:

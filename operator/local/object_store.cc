@@ -13,7 +13,7 @@ namespace {
 using k8s::Json;
 using k8s::ObjectName;
 
-// The log is rewritten once it has this much more than twice what it had after the last time.
+// The log is rewritten when it exceeds twice its size after the last rewrite by this amount.
 constexpr uint64_t kLogSlackBytes = uint64_t{8} << 20;
 
 std::vector<std::string> OwnersOf(const Json& object) {
@@ -29,7 +29,8 @@ std::string PutRecord(const Kind& kind, const ObjectStore::Record& record) {
                      *record.text);
 }
 
-// Who applied the whole of the status, which is who writes it, is noted as true in place of it.
+// Serialises the ownership of fields. If a manager applied exactly the current status, which is the usual
+// case, stores `true` instead of a second copy of the status.
 std::string CompactApplied(Json applied, const Json& object) {
   const Json* status = k8s::Find(object, "status");
   for (auto& [manager, fields] : applied.items()) {
@@ -40,7 +41,7 @@ std::string CompactApplied(Json applied, const Json& object) {
   return applied.is_object() ? k8s::WriteJson(applied) : "{}";
 }
 
-// A copy of a text has no room to grow, as what a dump left has.
+// Copies the text, because the copy has none of the spare capacity that serialisation leaves.
 ObjectStore::Text TextOf(const Json& object) {
   const std::string text = k8s::WriteJson(object);
   return std::make_shared<const std::string>(std::string_view(text));
@@ -51,7 +52,7 @@ ObjectStore::Record NewRecord(const Json& object, Json applied) {
   return {TextOf(object), std::string(std::string_view(compact))};
 }
 
-// About what a change takes of the memory; what it shares with the one before isn't counted.
+// Estimates the memory of a change. `before` is not counted, because it is shared with the previous change.
 size_t BytesOf(const ObjectStore::Change& change) {
   return sizeof(ObjectStore::Change) + change.name.name.size() + change.after->size();
 }
@@ -99,7 +100,7 @@ Status ObjectStore::Replay(const Json& record) {
     version_ = std::max(version_, version);
     const Json* applied = k8s::Find(record, "applied");
     Json fields_of = applied != nullptr && applied->is_object() ? *applied : Json::object();
-    // Before 0.1.1 the fields were text within the text.
+    // Versions before 0.1.1 stored the fields as a string that contains JSON.
     for (auto& [manager, fields] : fields_of.items()) {
       if (fields.is_string()) fields = k8s::ReadJson(fields.get<std::string>());
     }
@@ -157,7 +158,7 @@ void ObjectStore::RewriteLogIfLong() {
       for (const auto& [name, record] : objects) add(PutRecord(*kind, record));
     }
   });
-  // The old one goes on growing; the next change tries again.
+  // The old log remains in use, and the next change retries the rewrite.
   if (!rewritten.ok()) log::Warning("store", "cannot shorten the log: {}", Message(rewritten));
 }
 

@@ -1,5 +1,6 @@
-// The objects of the store in memory with one version counter, the last changes for watches, and the log
-// that keeps both over a restart. It knows nothing of what the API makes of them (api_store.h). One thread.
+// The storage layer of ApiStore. It holds the objects, one version counter for all of them, and the recent
+// changes for watches. An ObjectLog persists the objects and the counter. The semantics of the Kubernetes API
+// are in api_store.h. The class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -21,60 +22,65 @@
 
 namespace dohle::local {
 
-// Bounds: what is kept for watches (who falls further behind lists again), and how many objects there may be.
+// The limits for the history of changes and for the number of objects. A watch that falls behind the history
+// must list again.
 inline constexpr size_t kHistoryEvents = 16384;
 inline constexpr size_t kHistoryBytes = size_t{1} << 20;
 inline constexpr size_t kMaxObjects = 200'000;
 
 class ObjectStore {
  public:
-  // JSON as text: a tenth of what it takes as a tree.
+  // Objects are stored as JSON text, which needs a tenth of the memory of a parsed tree.
   using Text = std::shared_ptr<const std::string>;
   struct Record {
     Text text;
     std::string applied;
 
     k8s::Json Object() const;
-    // What each field manager applied last, by its name; a manager of the status is "NAME/status".
-    // `object` is what Object() returns.
+    // Returns a JSON object that maps each field manager to the fields that it applied last. The key for a
+    // manager of the status is "NAME/status". `object` must be the result of Object().
     k8s::Json Applied(const k8s::Json& object) const;
   };
   struct Change {
     uint64_t version = 0;
     const Kind* kind = nullptr;
     k8s::ObjectName name;
-    Text before;  // null: it was made
-    Text after;   // with `version`; of one that was removed its last state
+    Text before;  // Null if the object was created.
+    Text after;   // The new state, or the last state of a removed object. It carries `version`.
     bool removed = false;
   };
   using Key = std::pair<const Kind*, k8s::ObjectName>;
   using Objects = std::map<k8s::ObjectName, Record>;
 
-  // `directory`: "" keeps nothing. Failures as of ObjectLog::Open.
+  // Loads the objects from `directory`. If `directory` is empty, nothing is persisted. Returns the errors of
+  // ObjectLog::Open().
   static StatusOr<std::unique_ptr<ObjectStore>> Open(env::FileSystem& file_system,
                                                      const std::string& directory);
 
+  // Returns the record of an object, or null. The next change to that object invalidates the pointer.
   const Record* Find(const Kind& kind, const k8s::ObjectName& name) const;
   const Objects& All(const Kind& kind) const;
   uint64_t version() const { return version_; }
   size_t object_count() const { return count_; }
 
-  // Stores `record` under the next version, which it writes into metadata.resourceVersion. On failure (the
-  // disk's; kResourceExhausted: kMaxObjects) nothing changes.
+  // Stores `object` under the next version, which it writes to metadata.resourceVersion. `applied` has the
+  // form of Record::Applied(). Fails on a disk error, or with kResourceExhausted at kMaxObjects. Nothing
+  // changes on failure.
   Status Put(const Kind& kind, const k8s::ObjectName& name, k8s::Json object, k8s::Json applied);
-  // Only who owns what changes: no new version, no event.
+  // Updates only the ownership of fields. This creates neither a new version nor a watch event.
   Status PutApplied(const Kind& kind, const k8s::ObjectName& name, k8s::Json applied);
   Status Erase(const Kind& kind, const k8s::ObjectName& name);
 
   bool HasUid(const std::string& uid) const { return uids_.contains(uid); }
-  // The objects that name `uid` among their owners.
+  // Returns the objects that have an owner reference to `uid`.
   std::vector<Key> DependentsOf(const std::string& uid) const;
 
-  // The first change after `version`; null if there is none yet. False: it is too long ago.
+  // Sets `*change` to the first change after `version`, or to null if there is none yet. Returns false if the
+  // history no longer reaches back to `version`.
   bool NextChange(uint64_t version, const Change** change) const;
-  // Set once something changes after this call.
+  // Returns a signal that is set on the next change, or by Close().
   std::shared_ptr<env::OneShot<bool>> Wakeup();
-  // Ends the watches: nothing changes any more.
+  // Marks the store as closed and wakes all watches, which then end.
   void Close();
   bool closed() const { return closed_; }
 
@@ -95,7 +101,7 @@ class ObjectStore {
   std::map<std::string, std::set<Key>> dependents_;
   std::deque<Change> history_;
   size_t history_bytes_ = 0;
-  uint64_t forgotten_version_ = 1;  // changes up to this one are not in history_
+  uint64_t forgotten_version_ = 1;  // Changes up to this version are no longer in history_.
   std::vector<std::weak_ptr<env::OneShot<bool>>> waiters_;
   bool closed_ = false;
 };

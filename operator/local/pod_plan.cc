@@ -28,7 +28,7 @@ Status Fault(const std::string& path, std::string_view why) {
   return MakeStatus(StatusCode::kInvalidArgument, "{}: {}", path, why);
 }
 
-// A name that becomes part of a path.
+// Returns true if `name` is safe to use as one component of a path.
 bool IsSafeName(const std::string& name) {
   return !name.empty() && name.find('/') == std::string::npos && name != "." && name != "..";
 }
@@ -38,7 +38,7 @@ bool IsPathCharacter(char c) {
          std::string_view("._-/").find(c) != std::string_view::npos;
 }
 
-// `mounts`: the longest path first.
+// Replaces the mount paths in `text` at path boundaries. `mounts` must be sorted with the longest path first.
 std::string ReplaceMounts(const std::string& text, const std::vector<Mount>& mounts) {
   std::string result;
   for (size_t i = 0; i < text.size();) {
@@ -58,7 +58,7 @@ std::string ReplaceMounts(const std::string& text, const std::vector<Mount>& mou
   return result;
 }
 
-// A letter of a DNS label.
+// Returns true if `c` may occur in a DNS label.
 bool IsLabelCharacter(char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || c == '-'; }
 
 class Planner {
@@ -168,7 +168,7 @@ class Planner {
     return OkStatus();
   }
 
-  // POD.SERVICE.NAMESPACE.svc, whatever headless Service that is.
+  // Replaces each name POD.SERVICE.NAMESPACE.svc with the Pod's address, regardless of the Service.
   std::string ReplaceNames(std::string text) const {
     if (around_.address_of == nullptr) return text;
     for (size_t at = 0; (at = text.find(domain_, at)) != std::string::npos;) {
@@ -186,7 +186,7 @@ class Planner {
     }
     return text;
   }
-  // Where the label begins that ends before `end`.
+  // Returns the start of the DNS label that ends at `end`.
   static size_t LabelBefore(const std::string& text, size_t end) {
     while (end > 0 && IsLabelCharacter(text[end - 1])) --end;
     return end;
@@ -286,7 +286,7 @@ class Planner {
     plan.path = k8s::FindString(action, "path", "/");
     for (const Json& header : ArrayAt(action, "httpHeaders"))
       plan.headers.emplace_back(k8s::FindString(header, "name"), k8s::FindString(header, "value"));
-    // The defaults of core/v1 Probe.
+    // The fallback values are the defaults of a core/v1 Probe.
     plan.initial_delay = absl::Seconds(k8s::FindInt(probe, "initialDelaySeconds", 0));
     plan.period = absl::Seconds(std::max<int64_t>(k8s::FindInt(probe, "periodSeconds", 10), 1));
     plan.timeout = absl::Seconds(std::max<int64_t>(k8s::FindInt(probe, "timeoutSeconds", 1), 1));
@@ -301,8 +301,8 @@ class Planner {
   const PodSurroundings& around_;
   const k8s::ObjectName name_;
   const std::string directory_;
-  const std::string domain_;  // what follows a Pod's name and its Service's
-  Pairs volumes_;             // name, directory
+  const std::string domain_;  // The suffix ".NAMESPACE.svc" of DNS names.
+  Pairs volumes_;             // The name and the directory of each volume.
   PodPlan plan_;
 };
 
@@ -348,7 +348,7 @@ std::string ExpandVariables(const std::string& text, const Pairs& environment) {
         continue;
       }
       const std::string name = text.substr(i + 2, close - i - 2);
-      // The last one of a name counts.
+      // If a variable is defined twice, the last definition wins.
       const auto found = std::find_if(environment.rbegin(), environment.rend(),
                                       [&](const auto& variable) { return variable.first == name; });
       result += found == environment.rend() ? text.substr(i, close + 1 - i) : found->second;
@@ -362,7 +362,7 @@ std::string ExpandVariables(const std::string& text, const Pairs& environment) {
 
 std::string ChooseLoopbackAddress(std::string_view home, const k8s::ObjectName& pod,
                                   const std::function<bool(const std::string&)>& taken) {
-  // 127.1.1.1 to 127.254.254.254: not 127.0.0.0/16, where the machine's own services are.
+  // The range 127.1.1.1 to 127.254.254.254 avoids 127.0.0.0/16, which the machine's own services use.
   constexpr uint32_t kAddresses = 254 * 254 * 254;
   uint32_t place = Crc32c(fmt::format("{}:{}", home, k8s::ToString(pod))) % kAddresses;
   for (uint32_t tries = 0;; ++tries, place = (place + 1) % kAddresses) {

@@ -1,11 +1,13 @@
-// From a Pod to what the local mode runs for it: programs with their arguments, environment, directories,
-// files and probes. Pure.
+// Translates a Pod into the processes that local mode runs for it, with their arguments, environment,
+// directories, files and probes. The functions are pure and may be called on any thread.
 //
-// There are no images and no mount namespaces: the program is looked up by the command's last part beside the
-// operator, and mount paths are replaced (at path boundaries) in command, args and values of the environment
-// by the directories that stand for them. ConfigMaps become files, claims DATA/volumes/NAMESPACE/CLAIM, empty
-// directories live beside the files and go with the pod. Nor is there a DNS: names that Pods have in headless
-// Services of their namespace, POD.SERVICE.NAMESPACE.svc, are replaced by their addresses in the same places.
+// Local mode has no images, so it runs the program with the command's base name from the operator's own
+// directory. It has no mount namespaces and no DNS either, so it rewrites the command, the arguments and the
+// values of the environment:
+// - A mount path is replaced with the directory of its volume. A claim is DATA/volumes/NAMESPACE/CLAIM.
+//   ConfigMap and emptyDir volumes are directories that are deleted with the Pod.
+// - A name of the form POD.SERVICE.NAMESPACE.svc in the Pod's own namespace is replaced with that Pod's
+//   address.
 #pragma once
 
 #include <cstdint>
@@ -23,8 +25,8 @@
 namespace dohle::local {
 
 struct ProbePlan {
-  bool http = true;  // or a TCP connection
-  std::string host;  // "": the pod's address
+  bool http = true;  // If false, the probe only opens a TCP connection.
+  std::string host;  // If empty, the probe uses the Pod's address.
   uint16_t port = 0;
   std::string path = "/";
   std::vector<std::pair<std::string, std::string>> headers;
@@ -36,7 +38,7 @@ struct ProbePlan {
 struct ContainerPlan {
   std::string name;
   std::string image;
-  std::vector<std::string> argv;  // the program by its path
+  std::vector<std::string> argv;  // The first element is the path of the program.
   std::vector<std::pair<std::string, std::string>> environment;
   std::string working_directory;
   std::string log_file;
@@ -46,42 +48,45 @@ struct ContainerPlan {
 
 struct PodPlan {
   std::vector<ContainerPlan> containers;
-  std::vector<std::string> directories;                    // to be made
-  std::vector<std::pair<std::string, std::string>> files;  // path, content
+  std::vector<std::string> directories;                    // The directories to create.
+  std::vector<std::pair<std::string, std::string>> files;  // The path and the content of each file to write.
 };
 
 struct PodSurroundings {
   std::string data_directory;
   std::string program_directory;
   std::string pod_ip, host_ip, node_name;
-  // Null: there is none of that name in the pod's namespace.
+  // Returns a ConfigMap in the Pod's namespace, or null if it does not exist.
   std::function<const k8s::Json*(const std::string& name)> config_map;
-  // Of a pod in the pod's namespace, whether it is there already or not.
+  // Returns the address of a Pod in the same namespace, even if that Pod does not exist yet.
   std::function<std::string(const std::string& name)> address_of;
 };
 
-// Where things are.
+// Return the paths that local mode uses below `data_directory`.
 std::string PodDirectory(const std::string& data_directory, const k8s::ObjectName& pod);
 std::string ClaimDirectory(const std::string& data_directory, const k8s::ObjectName& claim);
 std::string ContainerLogFile(const std::string& data_directory, const k8s::ObjectName& pod,
                              const std::string& container);
 
+// The objects that must exist before a Pod can start.
 struct PodNeeds {
   std::vector<std::string> claims;
-  std::vector<std::string> config_maps;  // those that aren't optional
+  std::vector<std::string> config_maps;  // Optional ConfigMaps are not included.
 };
 PodNeeds NeedsOf(const k8s::Json& pod);
 
-// kInvalidArgument with the field's path: it asks for what the local mode can't do.
+// Returns kInvalidArgument with the field's path if the Pod uses a feature that local mode does not support,
+// and kNotFound if a required ConfigMap is missing.
 StatusOr<PodPlan> PlanPod(const k8s::Json& pod, const PodSurroundings& surroundings);
 
-// "$(NAME)" replaced by values of `environment`; "$$(NAME)" is "$(NAME)"; unknown ones stay.
+// Replaces each "$(NAME)" with its value in `environment`, as the kubelet does. "$$(NAME)" becomes "$(NAME)",
+// and unknown variables are left unchanged.
 std::string ExpandVariables(const std::string& text,
                             const std::vector<std::pair<std::string, std::string>>& environment);
 
-// An address 127.x.y.z for a pod, the same for the same name unless it is `taken`. `home` sets the pods of
-// one operator apart from those of others on the machine, which may have the same names; there are so many
-// addresses that two of them hardly ever get the same one.
+// Chooses an address 127.x.y.z for a Pod. The same name gets the same address, unless `taken` returns true
+// for it. `home` distinguishes the operators on one machine, whose Pods may have the same names. Collisions
+// between operators are unlikely, because there are about 16 million addresses.
 std::string ChooseLoopbackAddress(std::string_view home, const k8s::ObjectName& pod,
                                   const std::function<bool(const std::string&)>& taken);
 

@@ -58,7 +58,7 @@ class PodPlanTest : public testing::Test {
   PodSurroundings around_;
 };
 
-TEST_F(PodPlanTest, TranslatesWhatTheOperatorMakes) {
+TEST_F(PodPlanTest, TranslatesBrokerPod) {
   const StatusOr<PodPlan> plan = Plan();
   ASSERT_TRUE(plan.ok()) << plan.status();
   ASSERT_EQ(plan->containers.size(), 1u);
@@ -104,7 +104,7 @@ TEST_F(PodPlanTest, NamesInHeadlessServicesBecomeAddresses) {
                           ".c-brokers.default.svc", "a..default.svc", ".default.svc"));
 }
 
-TEST_F(PodPlanTest, TellsWhatItCannotDo) {
+TEST_F(PodPlanTest, ReportsUnsupportedFeatures) {
   const std::tuple<const char*, Json, const char*> cases[] = {
       {"/spec/containers", Json::array(), "spec.containers: Required value"},
       {"/spec/containers/0/command", Json::array(), "spec.containers[0].command: Required value"},

@@ -32,7 +32,7 @@ int RestartsOf(const Json& pod, const std::string& container) {
   const Json* statuses = k8s::Find(pod, "status.containerStatuses");
   if (statuses == nullptr || !statuses->is_array()) return 0;
   for (const Json& status : *statuses) {
-    // It ran until this program ended: to begin it now is another restart.
+    // The container ran under the previous operator process, so starting it now counts as a restart.
     if (k8s::FindString(status, "name") == container)
       return static_cast<int>(k8s::FindInt(status, "restartCount", 0)) + 1;
   }
@@ -51,15 +51,16 @@ struct PodRunner::Pod {
   std::vector<std::string> claims;
   std::vector<std::shared_ptr<ContainerLife>> containers;
   size_t containers_left = 0;
-  bool planning = false;  // what it needs is being looked at
-  bool begun = false;     // containers were started
-  bool deleting = false;  // it is to be removed from the store once it has ended
+  bool planning = false;  // True while Plan() reads the Pod's claims and ConfigMaps.
+  bool begun = false;     // True once the containers have been started.
+  bool deleting = false;  // True if the Pod must be removed from the store after it has ended.
   bool changed = false;
   bool writing = false;
-  std::string reason = "ContainerCreating";  // why it hasn't begun
+  std::string reason = "ContainerCreating";  // The reason why the Pod has not started.
   std::string message;
   int64_t start_time_ms = 0;
-  std::map<std::string, std::pair<std::string, int64_t>> conditions;  // type -> status, since
+  // The status and the last transition time of each type of condition.
+  std::map<std::string, std::pair<std::string, int64_t>> conditions;
   env::StopSignal stop;
   env::StopSignal ended;
 };
@@ -125,7 +126,7 @@ void PodRunner::OnPod(const ObjectName& name, const std::shared_ptr<const Json>&
   }
   const std::shared_ptr<Pod> pod = found->second;
   if (object == nullptr || k8s::FindString(*object, "metadata.uid") != pod->uid) {
-    // Removed by force. Another of its name begins when this one has ended.
+    // The Pod was force-deleted. A new Pod with the same name starts after this one has ended.
     pod->deleting = true;
     return StopPod(*pod, absl::ZeroDuration());
   }
@@ -186,7 +187,7 @@ env::Task<void> PodRunner::RunPod(std::shared_ptr<Pod> pod) {
     while (pod->containers_left > 0) co_await pod->ended.SleepFor(absl::InfiniteDuration());
   }
   pod->ended.Stop();
-  // One that has ended for good stays until somebody deletes it.
+  // A Pod that has terminated remains in the store until it is deleted.
   while (!pod->deleting && !stop_.stopped()) {
     co_await pod->stop.SleepFor(absl::InfiniteDuration());
     if (!pod->deleting) co_return;
@@ -213,7 +214,7 @@ env::Task<void> PodRunner::Remove(std::shared_ptr<Pod> pod) {
   const Status removed = co_await env::RunBlocking<Status>(env_.blocking_pool, std::move(remove));
   if (!removed.ok()) log::Warning("pods", "{}", Message(removed));
   pods_.erase(pod->name);
-  // One of its name that came meanwhile begins now.
+  // Start a new Pod with the same name if one was created in the meantime.
   const auto next = pod_follower_.objects().find(pod->name);
   if (next != pod_follower_.objects().end() && k8s::FindString(*next->second, "metadata.uid") != pod->uid)
     Begin(pod->name, next->second);

@@ -1,9 +1,10 @@
-// The kubelet of the local mode: runs the pods of the store as child processes (pod_plan.h says how they are
-// translated), gives each a loopback address, keeps their status, and has claims bound to directories
-// (claim_directories.h). It is node, scheduler and volume controller in one. One executor.
+// The kubelet and the scheduler of local mode. It runs the Pods in the store as child processes (see
+// pod_plan.h), assigns a loopback address to each Pod, and writes their status. It also registers the Node
+// and runs the volume controller (claim_directories.h). The class is not thread-safe and must be used on one
+// executor.
 //
-// A pod's files are written when it is begun and not changed afterwards: who changes a ConfigMap makes the
-// pod anew.
+// A Pod's files are written once, when the Pod starts. A change to a ConfigMap takes effect only when the Pod
+// is recreated.
 #pragma once
 
 #include <map>
@@ -21,26 +22,26 @@
 namespace dohle::local {
 
 inline constexpr const char* kKubeletManager = "local-kubelet";
-inline constexpr size_t kMaxPods = 256;  // further ones stay Pending
+inline constexpr size_t kMaxPods = 256;  // Further Pods are not started.
 
 class PodRunner {
  public:
   struct Options {
-    std::string data_directory;     // absolute
-    std::string program_directory;  // where containers' programs are: beside the operator's own
+    std::string data_directory;     // An absolute path.
+    std::string program_directory;  // The directory with the containers' programs.
     std::string node_name = "local";
     std::string host_ip = "127.0.0.1";
   };
 
-  // All but the options outlive it.
+  // All arguments except `options` must outlive this object.
   PodRunner(env::Env& env, env::Executor& executor, k8s::Client& client, env::ProcessLauncher& launcher,
             Options options);
   ~PodRunner();
 
-  // Follows the store until Stop. Once; on `executor`; this object outlives it.
+  // Watches the Pods until Stop(). Call it only once, on `executor`. This object must outlive the coroutine.
   env::Task<void> Run();
-  // Ends every container with its pod's grace and waits for that. The pods stay in the store: the next run
-  // takes them up again.
+  // Terminates all containers with the grace periods of their Pods, and waits until they have exited. The
+  // Pods remain in the store, so the next run of the operator starts them again.
   env::Task<void> Stop();
 
  private:
@@ -49,7 +50,8 @@ class PodRunner {
   void OnPod(const k8s::ObjectName& name, const std::shared_ptr<const k8s::Json>& object);
   void Begin(const k8s::ObjectName& name, const std::shared_ptr<const k8s::Json>& object);
   env::Task<void> RunPod(std::shared_ptr<Pod> pod);
-  // False: it was stopped before it could be begun.
+  // Waits for the Pod's claims and ConfigMaps, and starts its containers. Returns false if the Pod was
+  // stopped first.
   env::Task<bool> Prepare(std::shared_ptr<Pod> pod);
   env::Task<StatusOr<PodPlan>> Plan(std::shared_ptr<Pod> pod);
   bool Taken(const std::string& address) const;
@@ -74,7 +76,8 @@ class PodRunner {
   env::ProcessLauncher& launcher_;
   const Options options_;
   std::map<k8s::ObjectName, std::shared_ptr<Pod>> pods_;
-  // Of every Pod that was there or was asked for: one that comes back has the same, as others may know it.
+  // The address of every Pod that has existed or was referred to. A recreated Pod keeps its address, because
+  // other Pods may have it in their arguments.
   std::map<k8s::ObjectName, std::string> addresses_;
   ObjectFollower pod_follower_;
   ClaimDirectories claims_;

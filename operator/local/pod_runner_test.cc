@@ -18,7 +18,7 @@ using k8s::Json;
 using k8s::ObjectName;
 
 const ObjectName kName{"default", "p"};
-// Where the pod of that name runs: a host of the simulation.
+// Returns the address of the test's Pod, which is also a host in the simulation.
 std::string Address() {
   return ChooseLoopbackAddress("/data", kName, [](const std::string&) { return false; });
 }
@@ -72,7 +72,7 @@ class PodRunnerTest : public StoreTest {
     return false;
   }
   Json Container() { return Stored()["status"]["containerStatuses"][0]; }
-  // The broker answers its probes with this from now on.
+  // Starts a server that responds to the broker's probes with the HTTP status in `*status`.
   void Serve(int* status) {
     std::vector<http::HttpRoute> routes;
     routes.push_back({"/readyz", [status] { return Answer(*status); }});
@@ -103,7 +103,7 @@ TEST_F(PodRunnerTest, RunsAPodOnItsClaim) {
   EXPECT_TRUE(Do(store().Get(k8s::kNodes, {"", "local"})).ok());
 }
 
-TEST_F(PodRunnerTest, WaitsForWhatThePodNeeds) {
+TEST_F(PodRunnerTest, WaitsForClaim) {
   ASSERT_TRUE(Do(store().Create(k8s::kPods, Pod())).ok());
   world().RunFor(absl::Seconds(10));
   EXPECT_EQ(broker(), nullptr);
@@ -114,7 +114,7 @@ TEST_F(PodRunnerTest, WaitsForWhatThePodNeeds) {
   EXPECT_NE(broker(), nullptr);
 }
 
-TEST_F(PodRunnerTest, RestartsAtOnceThenLaterAndLater) {
+TEST_F(PodRunnerTest, RestartsWithExponentialBackOff) {
   AddPod(Pod());
   std::vector<int64_t> waits_s;
   for (int i = 0; i < 8; ++i) {
@@ -128,7 +128,7 @@ TEST_F(PodRunnerTest, RestartsAtOnceThenLaterAndLater) {
   world().RunFor(absl::Seconds(1));
   EXPECT_EQ(Container()["restartCount"], 8);
   EXPECT_EQ(Container()["lastState"]["terminated"]["exitCode"], 1);
-  // Ten good minutes, and all is forgotten.
+  // The back-off is reset after the container has run for ten minutes.
   world().RunFor(absl::Minutes(11));
   broker()->Exit({0, 9});
   world().RunFor(absl::Milliseconds(500));
@@ -137,7 +137,7 @@ TEST_F(PodRunnerTest, RestartsAtOnceThenLaterAndLater) {
   EXPECT_EQ(Container()["lastState"]["terminated"]["signal"], 9);
 }
 
-TEST_F(PodRunnerTest, TellsTheLastWordsOfOneThatFailed) {
+TEST_F(PodRunnerTest, ReportsLogTailOfFailedContainer) {
   AddPod(Pod());
   const std::string log = broker()->spec.output_file;
   env::FileSystem& files = node().env().file_system;
@@ -146,7 +146,7 @@ TEST_F(PodRunnerTest, TellsTheLastWordsOfOneThatFailed) {
   world().RunFor(absl::Seconds(1));
   EXPECT_EQ(Container()["lastState"]["terminated"]["message"], "first\nthe port is in use\n");
   EXPECT_FALSE(files.Exists(log + ".1"));
-  // Long ones don't grow for ever.
+  // An oversized log is rotated.
   ASSERT_TRUE(files.WriteWhole(log, std::string(kMaxContainerLogBytes + 1, 'x')).ok());
   broker()->Exit({1, 0});
   world().RunFor(absl::Minutes(1));
@@ -154,7 +154,7 @@ TEST_F(PodRunnerTest, TellsTheLastWordsOfOneThatFailed) {
   EXPECT_FALSE(files.Exists(log));
 }
 
-TEST_F(PodRunnerTest, IsReadyWhenItsProbeSays) {
+TEST_F(PodRunnerTest, ReadinessFollowsProbe) {
   Json pod = Pod();
   pod["spec"]["containers"][0]["readinessProbe"] = k8s::ReadJson(
       R"({"httpGet": {"path": "/readyz", "port": 9404}, "periodSeconds": 5, "failureThreshold": 2})");
@@ -173,7 +173,7 @@ TEST_F(PodRunnerTest, IsReadyWhenItsProbeSays) {
   EXPECT_TRUE(broker()->signals.empty());
 }
 
-TEST_F(PodRunnerTest, IsRestartedWhenItIsNotAlive) {
+TEST_F(PodRunnerTest, RestartsContainerThatFailsLivenessProbe) {
   Json pod = Pod();
   pod["spec"]["containers"][0]["livenessProbe"] = k8s::ReadJson(
       R"({"httpGet": {"path": "/readyz", "port": 9404}, "periodSeconds": 5, "failureThreshold": 3})");
@@ -183,7 +183,7 @@ TEST_F(PodRunnerTest, IsRestartedWhenItIsNotAlive) {
   world().RunFor(absl::Minutes(1));
   const auto first = broker();
   EXPECT_TRUE(first->running);
-  first->on_terminate = [] {};  // it hangs
+  first->on_terminate = [] {};  // The process ignores SIGTERM.
   status = 500;
   world().RunFor(absl::Seconds(16));
   EXPECT_EQ(first->signals, (std::vector<ProcessSignal>{ProcessSignal::kTerminate}));
@@ -195,7 +195,7 @@ TEST_F(PodRunnerTest, IsRestartedWhenItIsNotAlive) {
   EXPECT_TRUE(broker() != first && broker()->running);
 }
 
-TEST_F(PodRunnerTest, AStartupProbeHoldsTheOthersBack) {
+TEST_F(PodRunnerTest, StartupProbeDelaysOtherProbes) {
   Json pod = Pod();
   pod["spec"]["containers"][0]["startupProbe"] = k8s::ReadJson(
       R"({"httpGet": {"path": "/readyz", "port": 9404}, "periodSeconds": 2, "failureThreshold": 5})");
@@ -215,7 +215,7 @@ TEST_F(PodRunnerTest, AStartupProbeHoldsTheOthersBack) {
   EXPECT_FALSE(launcher_.launched()[0]->running);
 }
 
-TEST_F(PodRunnerTest, EndsWithGraceAndIsGone) {
+TEST_F(PodRunnerTest, TerminatesGracefullyAndRemovesPod) {
   Json pod = Pod();
   pod["spec"]["containers"][0]["lifecycle"] = k8s::ReadJson(R"({"preStop": {"sleep": {"seconds": 5}}})");
   AddPod(pod);
@@ -260,7 +260,7 @@ TEST_F(PodRunnerTest, AnotherClaimOfTheSameNameIsEmpty) {
       << "it goes when nobody uses it any more";
   ASSERT_TRUE(Do(store().Delete(k8s::kPods, kName, {})).ok());
   world().RunFor(absl::Milliseconds(50));
-  // The next Pod comes at once, and waits for the next claim.
+  // The new Pod is created immediately and must wait for the new claim.
   ASSERT_TRUE(Do(store().Create(k8s::kPods, Pod())).ok());
   world().RunFor(absl::Seconds(5));
   EXPECT_FALSE(node().env().file_system.Exists(file));
@@ -271,7 +271,7 @@ TEST_F(PodRunnerTest, AnotherClaimOfTheSameNameIsEmpty) {
   EXPECT_TRUE(node().env().file_system.Exists("/data/volumes/default/claim"));
 }
 
-TEST_F(PodRunnerTest, APodOfTheSameNameComesAfterTheOther) {
+TEST_F(PodRunnerTest, RecreatedPodStartsAfterOldOneExits) {
   AddPod(Pod());
   const auto first = broker();
   first->on_terminate = [] {};
@@ -285,7 +285,7 @@ TEST_F(PodRunnerTest, APodOfTheSameNameComesAfterTheOther) {
   EXPECT_EQ(k8s::FindString(Stored(), "status.podIP"), Address());
 }
 
-TEST_F(PodRunnerTest, AProgramThatIsNotThereIsTold) {
+TEST_F(PodRunnerTest, ReportsMissingProgram) {
   launcher_ = env::SimProcessLauncher([](const auto&) {
     return MakeStatus(StatusCode::kNotFound, "cannot run /bin/dohle-broker: No such file or directory");
   });
@@ -295,7 +295,7 @@ TEST_F(PodRunnerTest, AProgramThatIsNotThereIsTold) {
   EXPECT_EQ(k8s::FindString(Container(), "state.waiting.reason"), "RunContainerError");
 }
 
-TEST_F(PodRunnerTest, StopsWithGraceAndGoesOnAfterARestart) {
+TEST_F(PodRunnerTest, StopsGracefullyAndResumesAfterRestart) {
   AddPod(Pod());
   const auto stop = [](PodRunner* runner) -> env::Task<bool> {
     co_await runner->Stop();

@@ -12,7 +12,7 @@ namespace {
 constexpr size_t kMaxPatternBytes = 4096;
 constexpr size_t kMaxSteps = 20'000;
 constexpr int kMaxDepth = 50;
-constexpr int kMaxRepeats = 1000;  // RE2's bound, too
+constexpr int kMaxRepeats = 1000;  // RE2 has the same limit.
 constexpr int kNoMaximum = -1;
 
 struct Piece {
@@ -32,7 +32,7 @@ void SetRange(std::bitset<256>& bytes, uint8_t from, uint8_t to) {
   for (int i = from; i <= to; ++i) bytes.set(static_cast<size_t>(i));
 }
 
-// What \d, \w, \s and their capitals mean; nothing for other letters.
+// Returns the bytes that \d, \w, \s or their upper-case forms match, or nothing for other letters.
 std::optional<std::bitset<256>> PerlClass(char letter) {
   std::bitset<256> bytes;
   switch (letter | 0x20) {
@@ -157,7 +157,7 @@ class Parser {
     return bytes;
   }
 
-  // One byte of a class that may begin or end a range, or a class of its own.
+  // Parses one item of a character class. Sets `*single` if it is one byte, which may begin or end a range.
   StatusOr<std::bitset<256>> ClassItem(std::optional<uint8_t>* single) {
     const char c = rest_.front();
     rest_.remove_prefix(1);
@@ -221,7 +221,7 @@ class Parser {
       } else if (Take('{')) {
         const std::optional<int> minimum = Number();
         if (!minimum) {
-          rest_ = before;  // a brace that repeats nothing stands for itself
+          rest_ = before;  // A brace that starts no repetition is a literal.
           return piece;
         }
         repeat.minimum = *minimum;
@@ -233,7 +233,7 @@ class Parser {
       } else {
         return piece;
       }
-      Take('?');  // lazy or not, the same texts match
+      Take('?');  // A lazy quantifier matches the same texts as a greedy one.
       if (++repeats > 2) return Malformed(pattern_, "a repetition of a repetition");
       repeat.parts.push_back(std::move(piece));
       piece = std::move(repeat);
@@ -251,7 +251,7 @@ class RegularExpressionCompiler {
  public:
   explicit RegularExpressionCompiler(RegularExpression& expression) : steps_(expression.steps_) {}
 
-  // False: too large.
+  // Returns false if the compiled expression is too large.
   bool Compile(const Piece& piece) {
     Emit(piece);
     Add(Step::Kind::kMatch);
@@ -297,7 +297,7 @@ class RegularExpressionCompiler {
     for (size_t i = 0; i + 1 < piece.parts.size(); ++i) {
       const uint32_t split = Add(Step::Kind::kSplit);
       Emit(piece.parts[i]);
-      ends.push_back(Add(Step::Kind::kSplit));  // a jump, once both ways lead to the end
+      ends.push_back(Add(Step::Kind::kSplit));  // This becomes a jump to the end.
       steps_[split].other = Here();
     }
     Emit(piece.parts.back());
@@ -339,7 +339,7 @@ bool RegularExpression::MatchesPartOf(std::string_view text) const {
   std::vector<uint32_t> next;
   std::vector<uint32_t> stack;
   std::vector<size_t> seen(steps_.size(), SIZE_MAX);
-  // Follows what takes no byte; true if that is a match.
+  // Adds the states that are reachable from `from` without consuming a byte. Returns true on a match.
   const auto enter = [&](uint32_t from, size_t position, std::vector<uint32_t>& states) {
     stack.assign(1, from);
     while (!stack.empty()) {

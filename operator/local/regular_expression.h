@@ -1,6 +1,8 @@
-// Regular expressions as RE2 writes them, as far as schemas and CEL rules use them: literals, '.', classes,
-// \d \w \s and their negations, groups, alternatives, * + ? {n,m}, ^ and $. Bytes, not characters. In time
-// proportional to pattern and text, whatever they are. Pure.
+// Regular expressions in the subset of RE2's syntax that schemas and CEL rules use: literals, '.', character
+// classes, \d \w \s and their negations, groups, alternatives, * + ? {n,m}, ^ and $.
+//
+// Matching works on bytes, not on characters. It never backtracks, so its time is bounded by the product of
+// the sizes of the pattern and the text. An instance is immutable and may be used on any thread.
 #pragma once
 
 #include <bitset>
@@ -14,10 +16,10 @@ namespace dohle::local {
 
 class RegularExpression {
  public:
-  // kInvalidArgument: it isn't one, uses what isn't known here, or is too large.
+  // Returns kInvalidArgument if `pattern` is malformed, uses unsupported syntax or is too large.
   static StatusOr<RegularExpression> Parse(std::string_view pattern);
 
-  // Whether some part of `text` matches.
+  // Returns true if any substring of `text` matches.
   bool MatchesPartOf(std::string_view text) const;
 
  private:
@@ -27,7 +29,7 @@ class RegularExpression {
     Kind kind = Kind::kMatch;
     std::bitset<256> bytes;
     uint32_t next = 0;
-    uint32_t other = 0;  // kSplit
+    uint32_t other = 0;  // The second successor of a kSplit step.
   };
   std::vector<Step> steps_;
 };

@@ -8,7 +8,7 @@
 namespace dohle::local {
 namespace {
 
-// std::regex agrees on this subset; it is not what runs as it recurses over the text.
+// std::regex agrees with RE2 on this subset. The operator does not use it, because it recurses over the text.
 TEST(RegularExpression, AgreesWithTheStandardLibrary) {
   const char* patterns[] = {"a",          "^a$",
                             "a|b",        "^(a|bc)*d$",
@@ -29,7 +29,7 @@ TEST(RegularExpression, AgreesWithTheStandardLibrary) {
   for (const char* pattern : patterns) {
     const StatusOr<RegularExpression> ours = RegularExpression::Parse(pattern);
     ASSERT_TRUE(ours.ok()) << pattern << " " << ours.status();
-    if (std::string(pattern) == "[]a]") continue;  // ECMAScript reads it otherwise
+    if (std::string(pattern) == "[]a]") continue;  // ECMAScript parses this pattern differently.
     const std::regex theirs(pattern);
     for (const char* text : texts)
       EXPECT_EQ(ours->MatchesPartOf(text), std::regex_search(text, theirs)) << pattern << " on " << text;
@@ -45,7 +45,7 @@ TEST(RegularExpression, RefusesWhatItDoesNotKnow) {
   EXPECT_FALSE(RegularExpression::Parse(std::string(200, '(') + std::string(200, ')')).ok());
 }
 
-TEST(RegularExpression, TakesTimeInProportion) {
+TEST(RegularExpression, MatchesInLinearTime) {
   const StatusOr<RegularExpression> expression = RegularExpression::Parse("^(a+)+$");
   EXPECT_FALSE(expression->MatchesPartOf(std::string(50'000, 'a') + "b"));
   EXPECT_TRUE(expression->MatchesPartOf(std::string(50'000, 'a')));

@@ -1,5 +1,4 @@
-// An openAPIV3Schema, read once: between schema.cc, which reads it, and schema_validator.cc, which applies
-// it.
+// A parsed openAPIV3Schema. schema.cc parses it, and schema_validator.cc applies it.
 #pragma once
 
 #include <cstdint>
@@ -24,12 +23,12 @@ struct SchemaRule {
 };
 
 struct Schema {
-  std::string type;  // "" if none is given
+  std::string type;  // Empty if the schema specifies no type.
   std::map<std::string, Schema, std::less<>> properties;
-  std::unique_ptr<Schema> additional;  // of maps: their values
+  std::unique_ptr<Schema> additional;  // The schema of the values of a map.
   std::unique_ptr<Schema> items;
   std::vector<std::string> required;
-  std::vector<nlohmann::json> choices;   // enum
+  std::vector<nlohmann::json> choices;   // The values that `enum` lists.
   std::vector<nlohmann::json> excluded;  // The values that `not.enum` lists.
   std::optional<double> minimum, maximum;
   bool exclusive_minimum = false, exclusive_maximum = false;
@@ -41,12 +40,13 @@ struct Schema {
   bool int_or_string = false;
   bool preserve_unknown = false;
   std::optional<nlohmann::json> default_value;
-  bool is_set = false;  // x-kubernetes-list-type
+  bool is_set = false;  // True if x-kubernetes-list-type is "set".
   std::vector<std::string> list_keys;
   std::vector<SchemaRule> rules;
 };
 
-// kInvalidArgument with the path inside the schema.
+// Parses the schema `json`, which is located at `path` and is nested `depth` levels deep. Returns
+// kInvalidArgument with the path of the invalid part.
 StatusOr<Schema> ReadSchema(const nlohmann::json& json, const std::string& path, int depth);
 
 }  // namespace dohle::local

@@ -19,7 +19,7 @@ std::string Below(const std::string& path, const std::string& field) {
 }
 std::string At(const std::string& path, size_t index) { return fmt::format("{}[{}]", path, index); }
 
-// As the API server shows a value in a fault: structures by their type.
+// Formats a value for an error message. Like the API server, it shows only the type of an object or array.
 std::string Shown(const Json& value) {
   if (value.is_object()) return "\"object\"";
   if (value.is_array()) return "\"array\"";
@@ -40,7 +40,7 @@ const Json* Child(const Json* object, const std::string& name) {
   return found == object->end() ? nullptr : &*found;
 }
 
-// The item of `before` that `item` was, by its keys; in lists without keys nothing is known of that.
+// Returns the item of `before` that has the same keys as `item`. Returns null for a list without keys.
 const Json* Former(const Schema& list, const Json& item, const Json* before) {
   if (before == nullptr || !before->is_array() || list.list_keys.empty() || !item.is_object()) return nullptr;
   for (const Json& former : *before) {
@@ -89,7 +89,7 @@ class Validation {
  public:
   std::vector<FieldFault> faults;
 
-  // The form of a value.
+  // Checks the type, the bounds and the structure of a value.
   void Check(const Schema& schema, const Json& value, const Json* before, const std::string& path) {
     if (Full()) return;
     if (value.is_null() && schema.nullable) return;
@@ -106,7 +106,7 @@ class Validation {
     if (value.is_object()) CheckObject(schema, value, before, path);
   }
 
-  // The rules of a value whose form is right.
+  // Evaluates the CEL rules for a value that has passed Check().
   void Judge(const Schema& schema, const Json& value, const Json* before, const std::string& path) {
     if (Full() || value.is_null()) return;
     for (const SchemaRule& rule : schema.rules) JudgeOne(rule, value, before, path);
@@ -259,7 +259,7 @@ StatusOr<SchemaValidator> SchemaValidator::FromDefinition(const Json& definition
       const Json* schema = k8s::Find(candidate, "schema.openAPIV3Schema");
       if (k8s::FindString(candidate, "name") != version || schema == nullptr) continue;
       DOHLE_ASSIGN_OR_RETURN(Schema read, ReadSchema(*schema, "openAPIV3Schema", 0));
-      // What every object has; its form is checked elsewhere.
+      // Every object has these fields, and ApiStore validates them.
       for (const char* field : {"apiVersion", "kind", "metadata"}) {
         Schema& property = read.properties[field];
         property = Schema();

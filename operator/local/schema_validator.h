@@ -1,13 +1,15 @@
-// Admission by a CustomResourceDefinition, as the API server does it: unknown fields are refused, defaults
-// set, the openAPIV3Schema and then its x-kubernetes-validations (cel.h) held. Pure.
+// Validates objects against a CustomResourceDefinition, as the API server does. It sets the defaults, checks
+// the openAPIV3Schema, and then evaluates the x-kubernetes-validations (see cel.h). An instance is immutable
+// and may be used on any thread.
 //
-// Known of a schema: type, properties, additionalProperties, items, required, enum, minimum, maximum (and
-// exclusive...), minLength, maxLength, pattern, minItems, maxItems, minProperties, maxProperties, format
-// int32 and int64, nullable, default, x-kubernetes-int-or-string, -preserve-unknown-fields,
-// -embedded-resource, -list-type and -list-map-keys, -validations.
+// The supported keywords are type, properties, additionalProperties, items, required, enum, not.enum,
+// minimum, maximum, exclusiveMinimum, exclusiveMaximum, minLength, maxLength, pattern, minItems, maxItems,
+// minProperties, maxProperties, format (int32 and int64), nullable and default. The supported x-kubernetes
+// extensions are int-or-string, preserve-unknown-fields, embedded-resource, list-type, list-map-keys and
+// validations.
 //
-// In contrast to a server, which only warns, an unknown field is an error, with the known field that was
-// probably meant, unless the stored object has it already.
+// A real API server only warns about an unknown field by default. Here it is an error, unless the stored
+// object already has that field. The error names the field that was probably meant.
 #pragma once
 
 #include <memory>
@@ -26,13 +28,14 @@ struct Schema;
 
 class SchemaValidator {
  public:
-  // Of one version of a CRD. kInvalidArgument: it has none of that name, or its schema can't be used, with
-  // the place.
+  // Creates the validator for one version of a CRD. Returns kInvalidArgument if that version does not exist,
+  // or with the location of the error if its schema is invalid.
   static StatusOr<SchemaValidator> FromDefinition(const k8s::Json& definition, std::string_view version);
 
-  // Sets what has a default in `object` and returns what is wrong with it. `before` is null when it is made.
+  // Sets the defaults in `object` and returns its validation errors. `before` is the stored object, or null
+  // on creation.
   std::vector<FieldFault> Admit(k8s::Json& object, const k8s::Json* before) const;
-  // The same for ApiStore::AddRule.
+  // Returns Admit() as a rule for ApiStore::AddRule(). The rule holds its own copy of the validator.
   ObjectRule Rule() const;
 
  private:

@@ -1,5 +1,5 @@
-// Any JSON as a schema and as an object of it (a line feed between the two): no crash, and what was admitted
-// is admitted again as it is.
+// Reads an arbitrary schema from the first line of the input and an arbitrary object from the rest. Checks
+// that nothing crashes, and that an admitted object is admitted again.
 #include <nlohmann/json.hpp>
 
 #include "lib/base/check.h"

@@ -58,7 +58,7 @@ TEST_F(SchemaValidatorTest, SetsDefaults) {
       "probe": {"period": 5}, "listeners": [{"name": "a", "port": 9092}]})"));
 }
 
-TEST_F(SchemaValidatorTest, HoldsTheForm) {
+TEST_F(SchemaValidatorTest, EnforcesTypesAndBounds) {
   const std::pair<const char*, const char*> cases[] = {
       {R"({})", "spec.partitions: Required value\n"},
       {R"({"partitions": "1"})",
@@ -95,13 +95,13 @@ TEST_F(SchemaValidatorTest, HoldsTheForm) {
   for (const auto& [spec, expected] : cases) EXPECT_EQ(Faults(spec), expected) << spec;
 }
 
-TEST_F(SchemaValidatorTest, HoldsTheRules) {
+TEST_F(SchemaValidatorTest, EnforcesCelRules) {
   EXPECT_EQ(Faults(R"({"partitions": 2})", R"({"partitions": 3})"),
             "spec.partitions: Invalid value: 2: can only grow\n");
   EXPECT_EQ(Faults(R"({"partitions": 3})", R"({"partitions": 3})"), "");
   EXPECT_EQ(Faults(R"({"partitions": 1, "ratio": 1})"),
             "spec: Invalid value: \"object\": a ratio needs more than 1\n");
-  // Items are who they were by their keys, wherever they stand.
+  // List items are matched with their old values by key, not by position.
   const char* before =
       R"({"partitions": 1, "listeners": [{"name": "a", "class": "x"}, {"name": "b", "class": "y"}]})";
   EXPECT_EQ(
@@ -112,11 +112,11 @@ TEST_F(SchemaValidatorTest, HoldsTheRules) {
             "spec.listeners[0].class: Invalid value: \"z\": can't change\n");
 }
 
-TEST_F(SchemaValidatorTest, AnUnknownFieldThatIsStoredStays) {
+TEST_F(SchemaValidatorTest, AcceptsUnknownFieldThatIsAlreadyStored) {
   EXPECT_EQ(Faults(R"({"partitions": 1, "former": 2})", R"({"partitions": 1, "former": 1})"), "");
 }
 
-TEST_F(SchemaValidatorTest, IsARuleOfTheStore) {
+TEST_F(SchemaValidatorTest, WorksAsApiStoreRule) {
   Json object = {{"spec", {{"partitions", 0}, {"polcy", "Delete"}}}};
   const Status status = validator_.Rule()(object, nullptr);
   EXPECT_EQ(Message(status),
@@ -127,7 +127,7 @@ TEST_F(SchemaValidatorTest, IsARuleOfTheStore) {
   EXPECT_EQ(faults[1].path, "spec.polcy");
 }
 
-TEST_F(SchemaValidatorTest, RefusesADefinitionThatItCannotHold) {
+TEST_F(SchemaValidatorTest, RejectsInvalidDefinition) {
   EXPECT_FALSE(SchemaValidator::FromDefinition(Json::object(), "v1").ok());
   EXPECT_FALSE(SchemaValidator::FromDefinition(k8s::ReadJson(kDefinition), "v2").ok());
   Json bad = k8s::ReadJson(kDefinition);

@@ -19,7 +19,7 @@ std::string_view Trim(std::string_view text) {
   return text;
 }
 
-// At the commas that stand outside of parentheses.
+// Splits `text` at the commas that are outside parentheses.
 std::vector<std::string_view> Split(std::string_view text) {
   std::vector<std::string_view> parts;
   int depth = 0;
@@ -126,7 +126,7 @@ ObjectSelector ObjectSelector::FromMap(const Json& labels) {
 
 bool ObjectSelector::Matches(const Json& object) const {
   return std::all_of(requirements_.begin(), requirements_.end(), [&](const Requirement& requirement) {
-    // A field that isn't there is as an empty one; a label that isn't there is in no set.
+    // A missing field equals the empty string, whereas a missing label equals no value at all.
     const std::optional<std::string> value =
         requirement.is_field ? k8s::FindString(object, requirement.key) : Label(object, requirement.key);
     switch (requirement.op) {

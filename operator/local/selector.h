@@ -1,7 +1,9 @@
-// Label and field selectors of list and watch, as the query of the Kubernetes API has them. Pure.
+// The label selectors and field selectors of lists and watches. An instance is immutable and may be used on
+// any thread.
 //
-// Labels: "a=b", "a==b", "a!=b", "a in (b,c)", "a notin (b,c)", "a", "!a", joined by commas. Fields:
-// "path=value", "path==value", "path!=value"; any path of the object.
+// A selector is a comma-separated list of requirements. For labels, they have the forms "a=b", "a==b",
+// "a!=b", "a in (b,c)", "a notin (b,c)", "a" and "!a". For fields, they have the forms "path=value",
+// "path==value" and "path!=value", where the path may lead to any string in the object.
 #pragma once
 
 #include <string>
@@ -16,9 +18,9 @@ namespace dohle::local {
 
 class ObjectSelector {
  public:
-  // kInvalidArgument with what is wrong.
+  // Returns kInvalidArgument if a selector is malformed or too long.
   static StatusOr<ObjectSelector> Parse(const k8s::Selector& selector);
-  // Labels alone, as a map: {"app": "x"}. What isn't a string never matches.
+  // Creates a selector from a map of labels such as {"app": "x"}. A value that is not a string never matches.
   static ObjectSelector FromMap(const k8s::Json& labels);
 
   bool Matches(const k8s::Json& object) const;

@@ -27,7 +27,7 @@ bool IsReady(const Json& pod) {
 
 uint16_t AsPort(int64_t number) { return number > 0 && number < 65536 ? static_cast<uint16_t>(number) : 0; }
 
-// 0 if it asks for none.
+// Returns the port in the Service's annotation, or 0 if there is none.
 uint16_t LocalPortOf(const Json& service) {
   const Json* annotations = k8s::Find(service, "metadata.annotations");
   if (annotations == nullptr || !annotations->is_object()) return 0;
@@ -38,7 +38,7 @@ uint16_t LocalPortOf(const Json& service) {
   return is_number ? AsPort(port) : 0;
 }
 
-// 0 if the pod has none of that name.
+// Resolves the targetPort of a Service for `pod`. Returns 0 if the Pod has no port with that name.
 uint16_t TargetPort(const Json& service_port, const Json& pod) {
   const Json* target = k8s::Find(service_port, "targetPort");
   if (target == nullptr) return AsPort(k8s::FindInt(service_port, "port", 0));
@@ -58,7 +58,7 @@ uint16_t TargetPort(const Json& service_port, const Json& pod) {
 
 }  // namespace
 
-// One client and one pod.
+// The two connections between one client and one Pod.
 struct ServiceProxy::Relay {
   std::unique_ptr<env::Connection> client;
   std::unique_ptr<env::Connection> pod;
@@ -96,7 +96,7 @@ void ServiceProxy::Stop() {
 
 std::map<uint16_t, ServiceProxy::Wanted> ServiceProxy::WantedPorts() {
   contended_.clear();
-  // The oldest Service of a port keeps it: clients know it there.
+  // If two Services want the same port, the older one keeps it, because its clients already use that port.
   std::vector<std::pair<std::string, k8s::ObjectName>> by_age;
   for (const auto& [name, object] : services_.objects())
     by_age.emplace_back(k8s::FindString(*object, "metadata.creationTimestamp"), name);
@@ -157,7 +157,7 @@ void ServiceProxy::Listen() {
 std::optional<env::Endpoint> ServiceProxy::Choose(const Wanted& wanted) {
   const Json* labels = k8s::Find(*wanted.object, "spec.selector");
   const Json* ports = k8s::Find(*wanted.object, "spec.ports");
-  // Without a selector a Service has no pods.
+  // A Service without a selector selects no Pods.
   if (labels == nullptr || !labels->is_object() || labels->empty()) return std::nullopt;
   const ObjectSelector selector = ObjectSelector::FromMap(*labels);
   std::vector<env::Endpoint> ready;
@@ -190,7 +190,7 @@ env::Task<void> ServiceProxy::Serve(uint16_t port, std::shared_ptr<Relay> relay)
   relay->pod = std::move(*connection);
   env::Spawn(executor_, Copy(relay, true));
   env::Spawn(executor_, Copy(relay, false));
-  // The relay goes when both have ended: nobody may wait on a connection that is destroyed.
+  // Both coroutines share the relay, so that no connection is destroyed while one of them waits on it.
 }
 
 env::Task<void> ServiceProxy::Copy(std::shared_ptr<Relay> relay, bool to_pod) {
@@ -204,7 +204,7 @@ env::Task<void> ServiceProxy::Copy(std::shared_ptr<Relay> relay, bool to_pod) {
     const Status written = co_await env::WriteAll(to, data);
     if (!written.ok()) break;
   }
-  // Kafka's clients and brokers never close one direction alone, and the transport can't.
+  // Close both directions. Kafka never half-closes a connection, and the transport does not support it.
   relay->Close();
 }
 

@@ -1,7 +1,9 @@
-// Services of the store as TCP proxies of this machine: a Service with a nodePort, or with the annotation
-// dohle.dev/local-port, is listened for on 127.0.0.1 at that port, and each connection goes to a ready pod
-// that its selector matches, at the port's targetPort. A port that can't be had is tried again and told among
-// the faults: whoever holds it gets the clients meanwhile. One executor.
+// Implements Services in local mode as TCP proxies. The proxy listens on each nodePort of a Service, and on
+// the port in its annotation dohle.dev/local-port. It forwards each connection to the targetPort of a ready
+// Pod that the Service selects.
+//
+// If a port is in use, the proxy reports that in faults() and keeps retrying. Until it succeeds, clients
+// reach the other program on that port. The class is not thread-safe and must be used on one executor.
 #pragma once
 
 #include <cstdint>
@@ -18,27 +20,28 @@
 
 namespace dohle::local {
 
-// Of a Service whose first port is to be found at that port of this machine.
+// An annotation on a Service. Its value is the local port on which the Service's first port is available.
 inline constexpr const char* kLocalPortAnnotation = "dohle.dev/local-port";
 
-// Bounds; further connections are closed at once.
+// Connections beyond this limit are closed immediately.
 inline constexpr int kMaxProxiedConnections = 1024;
-inline constexpr size_t kProxyBufferBytes = size_t{32} << 10;  // each way
+inline constexpr size_t kProxyBufferBytes = size_t{32} << 10;  // The buffer size for each direction.
 inline constexpr absl::Duration kProxyConnectTimeout = absl::Seconds(5);
 inline constexpr absl::Duration kListenAgainAfter = absl::Seconds(1);
 
 class ServiceProxy {
  public:
-  // All outlive it. `host`: where it listens.
+  // `env`, `executor` and `client` must outlive this object. `host` is the address to listen on.
   ServiceProxy(env::Env& env, env::Executor& executor, k8s::Client& client, std::string host = "127.0.0.1");
   ~ServiceProxy();
 
-  // Follows the store until Stop. Once; on `executor`; this object outlives it.
+  // Watches the Services until Stop(). Call it only once, on `executor`. This object must outlive the
+  // coroutine.
   env::Task<void> Run();
-  // No more connections; those that are there are closed.
+  // Stops listening and closes all connections.
   void Stop();
 
-  // Services that aren't to be found at their ports, and why: sentences for people.
+  // Returns a message for each port of a Service that the proxy cannot listen on.
   const std::vector<std::string>& faults() const { return faults_; }
 
  private:
@@ -50,11 +53,11 @@ class ServiceProxy {
   struct Relay;
 
   void OnService();
-  // Where it is wanted and doesn't yet.
+  // Opens the listeners that are still missing.
   void Listen();
   env::Task<void> ListenAgain();
   std::map<uint16_t, Wanted> WantedPorts();
-  // The next ready pod, in turn; nothing if there is none.
+  // Chooses a ready Pod in round-robin order, or returns nothing if there is none.
   std::optional<env::Endpoint> Choose(const Wanted& wanted);
   void Accept(uint16_t port, std::unique_ptr<env::Connection> connection);
   env::Task<void> Serve(uint16_t port, std::shared_ptr<Relay> relay);
@@ -70,7 +73,7 @@ class ServiceProxy {
   std::map<uint64_t, std::weak_ptr<Relay>> relays_;
   uint64_t next_relay_ = 0;
   uint64_t turn_ = 0;
-  std::vector<std::string> contended_;  // of them, those whose port another Service has
+  std::vector<std::string> contended_;  // The errors about ports that another Service has claimed.
   std::vector<std::string> faults_;
   env::StopSignal stop_;
 };

@@ -13,7 +13,7 @@ namespace {
 
 using k8s::Json;
 
-// Says its name, then gives back what it gets.
+// Sends `name`, and then echoes everything that it receives.
 env::Task<void> Echo(std::unique_ptr<env::Connection> connection, std::string name) {
   Status status = co_await env::WriteAll(*connection, name);
   std::string buffer(1000, '\0');
@@ -94,7 +94,7 @@ class ServiceProxyTest : public StoreTest {
   std::unique_ptr<ServiceProxy> proxy_;
 };
 
-TEST_F(ServiceProxyTest, LeadsToReadyPodsInTurn) {
+TEST_F(ServiceProxyTest, ForwardsToReadyPodsInRoundRobinOrder) {
   AddService(30092);
   EXPECT_EQ(Ask(30092), "") << "no pod yet";
   AddPod("p0", "127.0.1.1", true);
@@ -139,7 +139,7 @@ TEST_F(ServiceProxyTest, TakesAPortOnceItIsFree) {
   EXPECT_TRUE(proxy_->faults().empty());
 }
 
-// Whatever its name.
+// The older Service wins even though the name of the newer one sorts first.
 TEST_F(ServiceProxyTest, TheOldestServiceKeepsItsPort) {
   AddService(30092);
   world().RunFor(absl::Seconds(2));
@@ -153,11 +153,11 @@ TEST_F(ServiceProxyTest, TheOldestServiceKeepsItsPort) {
   EXPECT_TRUE(proxy_->faults().empty());
 }
 
-TEST_F(ServiceProxyTest, StopEndsWhatItCarries) {
+TEST_F(ServiceProxyTest, StopClosesConnections) {
   AddPod("p0", "127.0.1.1", true);
   AddService(30092);
   std::optional<std::string> answer;
-  // Waits for more than comes.
+  // The client waits for more bytes than it will receive, so its connection stays open.
   env::Spawn(*client_.env().executors[0], AskTask(&client_.env(), 30092, "", &answer));
   world().RunFor(absl::Seconds(1));
   world().RunFor(absl::Seconds(1));

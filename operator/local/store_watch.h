@@ -1,5 +1,6 @@
-// A watch on the store in memory: a position in its history. It holds nothing back, so a watch that isn't
-// read costs nothing; one that falls behind the history is told to list again. One thread.
+// A watch on an ObjectStore. It is a position in the store's history and buffers no changes, so an unread
+// watch does not grow. A watch that falls behind the history fails with kOutOfRange. The class is not
+// thread-safe.
 #pragma once
 
 #include <deque>
@@ -12,12 +13,14 @@
 
 namespace dohle::local {
 
-// So often a watch without events tells where it stands.
+// A watch without events delivers a bookmark at this interval.
 inline constexpr absl::Duration kBookmarkInterval = absl::Seconds(60);
 
 class StoreWatch : public k8s::Watch {
  public:
-  // From `version` on; 0: what there is now as added, then what changes. kOutOfRange: that is too long ago.
+  // Starts a watch for the changes after `version`. If `version` is 0, the watch first reports all existing
+  // objects as added. `ns` is empty for all namespaces. Returns kOutOfRange if `version` is older than the
+  // history.
   static StatusOr<std::unique_ptr<StoreWatch>> Start(std::shared_ptr<ObjectStore> store, const Kind& kind,
                                                      std::string ns, ObjectSelector selector,
                                                      uint64_t version, const env::Clock& clock);
@@ -30,8 +33,9 @@ class StoreWatch : public k8s::Watch {
   StoreWatch(std::shared_ptr<ObjectStore> store, const Kind& kind, std::string ns, ObjectSelector selector,
              const env::Clock& clock);
   bool InScope(const k8s::ObjectName& name) const { return ns_.empty() || name.ns == ns_; }
-  bool Wanted(const ObjectStore::Text& object) const;  // null: no
-  // The next event that is there; kNotFound: none.
+  // Returns true if `object` is not null and matches the selector.
+  bool Wanted(const ObjectStore::Text& object) const;
+  // Returns the next event without waiting, or kNotFound if there is none.
   StatusOr<k8s::WatchEvent> Take();
 
   const std::shared_ptr<ObjectStore> store_;

@@ -195,7 +195,8 @@ class YamlBuilder : public YAML::EventHandler {
         if (!mapping.own_keys.contains(key)) {
           mapping.node.value[key] = std::move(value);
         } else if (mapping.node.value[key] != value) {
-          // The YAML specification lets the own key win, but kubectl lets the later entry win.
+          // According to the YAML specification, the mapping's own key wins, but kubectl lets the later entry
+          // win.
           Warn(mapping.path, fmt::format("The mapping's own value of {} is used, but kubectl would use the "
                                          "merged one. Move `<<` to the top of the mapping.",
                                          key));

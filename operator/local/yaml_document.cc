@@ -211,7 +211,7 @@ void ParseYaml(std::string_view text, const std::function<void(YamlDocument)>& t
     std::string_view line = rest.substr(0, rest.find('\n') + 1);
     rest.remove_prefix(line.size());
     ++number;
-    // As for kubectl, a separator takes effect even inside a block scalar.
+    // As in kubectl, a separator takes effect even inside a block scalar.
     const bool separator = IsYamlSeparator(line);
     const bool directive = line.starts_with('%') && (ended || !has_content);
     if ((separator || directive) && has_content) {

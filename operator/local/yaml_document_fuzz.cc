@@ -1,4 +1,5 @@
-// Any text as YAML: no crash, and what it gave is JSON that is read back as it was.
+// Parses arbitrary text as YAML. Checks that nothing crashes, and that each result survives a round trip
+// through JSON.
 #include <nlohmann/json.hpp>
 
 #include "lib/base/check.h"

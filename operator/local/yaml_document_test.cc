@@ -108,7 +108,7 @@ TEST(YamlDocument, WarnsOfLikelyMistakes) {
   EXPECT_EQ(Parsed(",\n"), "fault@1");
 }
 
-TEST(YamlDocument, KnowsTheLines) {
+TEST(YamlDocument, RecordsLinesOfFields) {
   std::vector<YamlDocument> documents;
   std::vector<YamlFault> faults;
   ParseYaml(

@@ -1,5 +1,4 @@
-// What tests of operator/local share: a store on a simulated node, and calls of it that run the simulation
-// until they are answered.
+// A fixture for the tests of operator/local. It provides an ApiStore on a simulated node.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -28,13 +27,13 @@ class StoreTest : public testing::Test {
   env::Executor& executor() { return *node_.env().executors[0]; }
   ApiStore& store() { return *store_; }
 
-  // Runs the simulation until the task ends; it must within 10 minutes.
+  // Runs the simulation until `task` completes, which must happen within 10 simulated minutes.
   template <typename T>
   T Do(env::Task<T> task) {
     return env::RunInWorld(world_, executor(), std::move(task)).value();
   }
 
-  // kill -9, and a new life on the same disk.
+  // Kills the process and reopens the store from the same disk.
   Status TryRestart() {
     if (store_ != nullptr) {
       node_.Crash(env::SimNode::Death::kProcess);
