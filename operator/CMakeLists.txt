@@ -10,7 +10,7 @@ add_subdirectory(plugin)
 
 configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/operator/version.h @ONLY)
 
-# The operator as a whole, over any API server; without Kubernetes; what its command line says.
+# The assembled operator, which works with any API server, followed by local mode and the command line.
 dohle_library(operator
   SRCS cluster_meter.cc measurements.cc operator.cc status_table.cc
   DEPS reconcile_cluster reconcile_scalers reconcile_topics k8s operator_runtime http)
@@ -23,14 +23,15 @@ dohle_library(operator_command_line SRCS command_line.cc DEPS base)
 
 dohle_program(dohle-operator SRCS main.cc DEPS operator operator_local_mode operator_command_line k8s_rest env_posix)
 
-# kubectl runs it as `kubectl dohle`, if it is in the PATH.
+# kubectl runs this program for `kubectl dohle` if it is in the PATH.
 dohle_program(kubectl-dohle SRCS kubectl_main.cc DEPS operator_plugin k8s_rest env_posix)
 
 dohle_test(operator_test
   SRCS command_line_test.cc local_commands_test.cc status_table_test.cc
   DEPS operator_command_line operator_local_mode env_sim)
 
-# Writes the CustomResourceDefinitions and their reference; the test holds that those in the tree are up to date.
+# dohle-crd generates the CustomResourceDefinitions and their reference. The test checks that the files in the
+# tree are up to date.
 dohle_program(dohle-crd SRCS crd_main.cc DEPS operator_api env_posix)
 add_test(NAME crds_up_to_date COMMAND dohle-crd --check ${CMAKE_SOURCE_DIR})
 set_tests_properties(crds_up_to_date PROPERTIES LABELS unit)

@@ -57,8 +57,8 @@ class ClusterMeter {
   env::Env& env_;
   env::Executor& executor_;
   reconcile::GroupCollector groups_;
-  std::optional<std::vector<kafka::lag::TopicLeaders>>
-      topics_;  // Empty until the cluster has responded once.
+  // Unset until the cluster has responded once.
+  std::optional<std::vector<kafka::lag::TopicLeaders>> topics_;
   kafka::lag::LagMeter lag_meter_;
   int measurements_ = 0;
   Results results_;

@@ -23,7 +23,7 @@ StatusOr<bool> ParseSwitch(std::string_view flag, std::string_view text) {
   return MakeStatus(StatusCode::kInvalidArgument, "{} is true or false, not \"{}\"", flag, text);
 }
 
-// Takes the value of a flag: what follows '=', or the next argument.
+// Iterates over the arguments. The value of a flag is the text after '=', or else the next argument.
 class Flags {
  public:
   explicit Flags(std::span<const char* const> arguments) : arguments_(arguments) {}
@@ -92,7 +92,7 @@ Status TakeFlag(std::string_view argument, Flags& flags, OperatorCommand& comman
   return OkStatus();
 }
 
-// The words of a command, without flags.
+// Parses the positional arguments.
 Status TakeWords(const std::vector<std::string>& words, OperatorCommand& command) {
   if (words.empty()) return OkStatus();
   const std::string& verb = words[0];

@@ -1,4 +1,4 @@
-// dohle-operator's command line. Pure.
+// Parses the command line of dohle-operator.
 #pragma once
 
 #include <cstdint>
@@ -15,40 +15,43 @@ struct OperatorCommand {
   enum class Action { kServe, kGet, kDescribe, kApply, kDelete, kCheck, kRemoveFinalizers, kHelp, kVersion };
   Action action = Action::kServe;
 
-  // Without Kubernetes: the directory of manifests.
+  // The directory of manifests. If it is set, the operator runs in local mode, without Kubernetes.
   std::optional<std::string> local_directory;
-  std::string data_directory;  // "": LOCAL/.dohle
+  std::string data_directory;  // If empty, it is the subdirectory .dohle of local_directory.
 
-  // On Kubernetes.
-  std::string kubeconfig;       // "": in the cluster, else $KUBECONFIG, else ~/.kube/config
-  std::string watch_namespace;  // "": all
-  std::string lease_namespace;  // "": the own one
+  // The following options apply on Kubernetes. broker_image applies in local mode too.
+  // If empty, the operator uses its Pod's service account, or else $KUBECONFIG, or else ~/.kube/config.
+  std::string kubeconfig;
+  std::string watch_namespace;  // If empty, the operator watches all namespaces.
+  std::string lease_namespace;  // If empty, the Lease is in the operator's own namespace.
   bool leader_election = true;
   std::string broker_image = "dohle-broker:latest";
 
   std::string metrics_host = "0.0.0.0";
   uint16_t metrics_port = 9404;
-  bool partition_metrics = true;  // a series for each group and partition
+  bool partition_metrics = true;  // If false, the operator publishes no kafka_* series.
   std::string log_level = "info";
   std::string log_format = "text";
-  bool plain = false;  // lines instead of the table
+  bool plain = false;  // If true, local mode logs changes instead of drawing a table.
 
-  // check: what is asked, for `helm test`.
-  std::string check_ready;      // "host:port" of an HTTP server with /readyz
-  std::string check_bootstrap;  // bootstrap servers
-  std::string check_topics;     // "a,b": each partition has a leader
+  // The arguments of `check`, which `helm test` runs.
+  std::string check_ready;      // The "host:port" of an HTTP server whose /readyz must succeed.
+  std::string check_bootstrap;  // The bootstrap servers of a Kafka cluster that must respond.
+  std::string check_topics;     // Comma-separated topics whose partitions must all have a leader.
 
-  // get KIND [NAME], describe KIND NAME, delete KIND NAME; apply FILE.
+  // The arguments of `get KIND [NAME]`, `describe KIND NAME`, `delete KIND NAME`, `delete FILE` and `apply
+  // FILE`.
   std::string kind, name, file;
 };
 
-// kInvalidArgument with a sentence that says what to do.
+// Parses the arguments that follow the program's name. Returns kInvalidArgument with a message for the user
+// if they are invalid.
 StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> arguments);
 std::string_view OperatorHelpText();
 
-// The Lease by which operators that watch the same (`watched`, "" = all namespaces) agree on a leader; it is
-// kept in `lease_namespace`. Those that watch different namespaces from there don't wait for each other. The
-// chart makes it under the same name.
+// Returns the name of the Lease in `lease_namespace` for operators that watch the namespace `watched` (empty
+// for all namespaces). Operators that watch different namespaces get different Leases, so that they do not
+// block each other. The Helm chart creates the Lease under the same name.
 std::string LeaseName(std::string_view watched, std::string_view lease_namespace);
 
 }  // namespace dohle

@@ -13,7 +13,7 @@ StatusOr<OperatorCommand> Parse(std::vector<const char*> arguments) {
   return ParseOperatorCommand(arguments);
 }
 
-TEST(OperatorCommandTest, NothingServesOnKubernetes) {
+TEST(OperatorCommandTest, ServesOnKubernetesByDefault) {
   const auto command = Parse({});
   ASSERT_TRUE(command.ok());
   EXPECT_EQ(command->action, Action::kServe);
@@ -21,7 +21,7 @@ TEST(OperatorCommandTest, NothingServesOnKubernetes) {
   EXPECT_TRUE(command->leader_election);
 }
 
-TEST(OperatorCommandTest, ValuesComeBehindAnEqualsSignOrAsTheNextArgument) {
+TEST(OperatorCommandTest, AcceptsValueAfterEqualsSignOrAsNextArgument) {
   const auto command = Parse({"--local=DIR", "--metrics-port", "0", "--log-level=debug"});
   ASSERT_TRUE(command.ok());
   EXPECT_EQ(*command->local_directory, "DIR");
@@ -29,7 +29,7 @@ TEST(OperatorCommandTest, ValuesComeBehindAnEqualsSignOrAsTheNextArgument) {
   EXPECT_EQ(command->log_level, "debug");
 }
 
-TEST(OperatorCommandTest, MetricsOfPartitionsCanBeSwitchedOff) {
+TEST(OperatorCommandTest, PartitionMetricsCanBeDisabled) {
   EXPECT_TRUE(Parse({})->partition_metrics);
   EXPECT_TRUE(Parse({"--partition-metrics=true"})->partition_metrics);
   EXPECT_FALSE(Parse({"--partition-metrics=false"})->partition_metrics);
@@ -39,7 +39,7 @@ TEST(OperatorCommandTest, MetricsOfPartitionsCanBeSwitchedOff) {
   EXPECT_EQ(Message(wrong.status()), "--partition-metrics is true or false, not \"no\"");
 }
 
-TEST(OperatorCommandTest, CommandsTakeTheirWords) {
+TEST(OperatorCommandTest, ParsesPositionalArguments) {
   const auto get = Parse({"get", "topics", "--local", "d"});
   ASSERT_TRUE(get.ok());
   EXPECT_EQ(get->action, Action::kGet);
@@ -63,7 +63,7 @@ TEST(OperatorCommandTest, FinalizersAreRemovedOnKubernetesOnly) {
   EXPECT_FALSE(Parse({"remove-finalizers", "--local", "d"}).ok());
 }
 
-TEST(OperatorCommandTest, MistakesAreToldWithARemedy) {
+TEST(OperatorCommandTest, RejectsInvalidArgumentsWithMessage) {
   for (const std::vector<const char*>& bad :
        std::vector<std::vector<const char*>>{{"--nonsense"},
                                              {"--metrics-port"},
@@ -81,7 +81,7 @@ TEST(OperatorCommandTest, MistakesAreToldWithARemedy) {
   }
 }
 
-TEST(LeaseNameTest, OperatorsOfDifferentNamespacesShareNone) {
+TEST(LeaseNameTest, DiffersForEachWatchedNamespace) {
   EXPECT_EQ(LeaseName("", "system"), "dohle-operator");
   EXPECT_EQ(LeaseName("system", "system"), "dohle-operator");
   EXPECT_EQ(LeaseName("a", "system"), "dohle-operator-a");

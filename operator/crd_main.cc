@@ -1,7 +1,7 @@
-// dohle-crd: writes what is generated from operator/api, or says whether it is up to date.
+// dohle-crd generates the CRDs and their reference from operator/api, or checks that they are up to date.
 //
-//   dohle-crd --write ROOT    manifests/crds/*.yaml and docs/crd-reference.md below ROOT
-//   dohle-crd --check ROOT    exit code 1 if one of them isn't what --write would write
+//   dohle-crd --write ROOT    Writes manifests/crds/*.yaml and docs/crd-reference.md below ROOT.
+//   dohle-crd --check ROOT    Exits with code 1 if --write would change any of these files.
 
 #include <cstdio>
 #include <nlohmann/json.hpp>
@@ -21,7 +21,7 @@ namespace {
 constexpr int kUsageError = 2;
 
 struct Generated {
-  std::string path;  // below the root
+  std::string path;  // Relative to ROOT.
   std::string content;
 };
 

@@ -1,4 +1,4 @@
-// kubectl-dohle: the composition root of kubectl's plugin.
+// The entry point of kubectl-dohle, the kubectl plugin.
 
 #include <cstdio>
 #include <string>
@@ -28,7 +28,7 @@ int Fail(const Status& status) {
 
 std::string OrDefault(const std::string& ns) { return ns.empty() ? "default" : ns; }
 
-// kubectl does it, with its own way to the API server.
+// Replaces this process with `kubectl logs`, which connects to the API server with its own credentials.
 int ShowLogs(env::FileSystem& files, const std::string& kubeconfig, const PluginCommand& command) {
   StatusOr<std::string> ns = command.ns;
   if (command.ns.empty()) ns = k8s::KubeconfigNamespace(files, kubeconfig, command.context);
@@ -41,7 +41,7 @@ int ShowLogs(env::FileSystem& files, const std::string& kubeconfig, const Plugin
 
 int Run(const PluginCommand& command) {
   log::SetProgramToStderr();
-  // Ctrl-C ends it, and what it runs.
+  // Without own_process, Ctrl-C terminates this process and any credential plugin that it runs.
   env::PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});
   env::Env& env = posix.env();
   const std::string kubeconfig = k8s::KubeconfigPath(

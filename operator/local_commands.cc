@@ -38,7 +38,7 @@ std::string Lower(std::string text) {
   return text;
 }
 
-// "topic", "Topic", "topics": all mean Topic.
+// Finds a kind by its singular or plural name, ignoring case.
 StatusOr<const local::Kind*> KindCalled(const std::string& word) {
   for (const local::Kind& kind : local::AllKinds()) {
     if (Lower(word) == Lower(std::string(kind.resource.kind)) || Lower(word) == kind.resource.plural) {
@@ -118,7 +118,7 @@ StatusOr<std::string> Description(const Json& objects, const std::string& kind, 
   return text + "\nEvents:\n" + (events.empty() ? "  none\n" : events);
 }
 
-// "Topic orders" for each object that is described.
+// Returns a text such as "Topic orders" for each object in `documents`.
 std::set<std::string> Described(const std::vector<local::YamlDocument>& documents) {
   std::set<std::string> objects;
   for (const local::YamlDocument& document : documents) {
@@ -153,7 +153,7 @@ Status CheckNothingIsLost(env::FileSystem& files, const std::string& there, cons
                     there, fmt::join(lost, ", "), file);
 }
 
-// Clusters and Topics that the operator would refuse, in its words.
+// Validates the Clusters and Topics in `documents`, and returns the errors that the operator would report.
 Status CheckSpecs(const std::string& file, const std::vector<local::YamlDocument>& documents) {
   std::string wrong;
   for (const auto& [resource, definition] :
@@ -202,7 +202,7 @@ StatusOr<std::string> Apply(env::FileSystem& files, const std::string& file, con
   return report + fmt::format("{} resources are in {}\n", documents.size(), there);
 }
 
-// Asks once; OK is a line to print.
+// Probes /readyz once. On success, returns a line to print.
 env::Task<StatusOr<std::string>> CheckReady(env::Env* env, env::Endpoint endpoint) {
   const http::HttpGetOptions options;
   const StatusOr<http::HttpAnswer> answer =

@@ -14,7 +14,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// Files of a simulated machine, with manifests in /d.
+// Runs commands on a simulated file system whose manifest directory is /d.
 class FileCommandsTest : public ::testing::Test {
  protected:
   FileCommandsTest() {
@@ -28,7 +28,7 @@ class FileCommandsTest : public ::testing::Test {
   void Write(const std::string& path, const std::string& text) {
     ASSERT_TRUE(files_.WriteWhole(path, text).ok());
   }
-  // What is printed, or why nothing was done.
+  // Returns the output of the command, or "REFUSED " and the error message.
   std::string Run(const OperatorCommand& command) {
     env::Env& env = node_.env();
     const auto result =
@@ -75,7 +75,7 @@ TEST_F(FileCommandsTest, ApplyDeletesNothing) {
   EXPECT_THAT(Apply("/d/topics.yaml"), HasSubstr("3 resources"));
 }
 
-TEST_F(FileCommandsTest, ApplyRefusesWhatTheOperatorWould) {
+TEST_F(FileCommandsTest, ApplyRejectsInvalidSpec) {
   Write("/a/topics.yaml",
         "apiVersion: dohle.dev/v1alpha1\nkind: Topic\nmetadata: {name: a}\nspec:\n  cluster: c\n  partitons: "
         "5\n");

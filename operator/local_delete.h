@@ -15,9 +15,9 @@
 namespace dohle {
 
 // Deletes the resource `name`, which is NAME or NAMESPACE/NAME, and returns the text to print. `stored` is
-// the array of the running operator's objects, or JSON's null if no operator runs. Fails with kNotFound if
-// the resource is unknown, and with kFailedPrecondition if the resource's document
-// cannot be removed from its file. In these cases nothing has changed.
+// the array of the running operator's objects, or JSON null if no operator runs. Fails with kNotFound if the
+// resource is unknown, and with kFailedPrecondition if the resource's document cannot be removed from its
+// file. In these cases nothing has changed.
 StatusOr<std::string> DeleteLocalResource(env::Env& env, const std::string& directory,
                                           const k8s::Json& stored, const local::Kind& kind,
                                           const std::string& name);

@@ -20,7 +20,7 @@
 namespace dohle {
 namespace {
 
-// All objects of the store, for `get` and `describe`.
+// Serves all objects in the store, for `get` and `describe`.
 env::Task<http::HttpResponse> AllObjects(k8s::Client* store) {
   k8s::Json all = k8s::Json::array();
   for (const local::Kind& kind : local::AllKinds()) {
@@ -80,7 +80,7 @@ struct LocalMode::Parts {
   std::unique_ptr<local::ServiceProxy> proxy;
   std::unique_ptr<local::ManifestDirectory> manifests;
   std::unique_ptr<Operator> controllers;
-  std::vector<std::string> faults;  // of manifests
+  std::vector<std::string> faults;  // The current errors in the manifests.
 };
 
 LocalMode::LocalMode(env::Env& env, env::ProcessLauncher& launcher, Options options)

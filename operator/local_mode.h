@@ -1,7 +1,8 @@
-// `dohle-operator --local DIR`: the operator with everything that Kubernetes else gives it, in one process.
+// Implements `dohle-operator --local DIR`, which runs the operator without Kubernetes. The same process
+// provides an API store, runs Pods as child processes, and proxies Services.
 //
-// DIR holds manifests; DIR/.dohle the state: objects, the brokers' volumes and logs. All on one executor but
-// for StopAndWait.
+// DIR contains the manifests. The data directory (DIR/.dohle by default) contains the stored objects and the
+// brokers' volumes and logs. The class is not thread-safe and must be used on the first executor.
 #pragma once
 
 #include <memory>
@@ -19,29 +20,32 @@ namespace dohle {
 class LocalMode {
  public:
   struct Options {
-    std::string directory;          // absolute
-    std::string data_directory;     // absolute
-    std::string program_directory;  // where dohle-broker is
+    std::string directory;          // The absolute path of the manifest directory.
+    std::string data_directory;     // The absolute path of the data directory.
+    std::string program_directory;  // The directory that contains dohle-broker.
     env::Endpoint http;
     bool partition_metrics = true;
     std::string broker_image;  // The default image of Clusters. If it is empty, the built-in default applies.
   };
 
-  // `env` and `launcher` outlive it.
+  // `env` and `launcher` must outlive this object.
   LocalMode(env::Env& env, env::ProcessLauncher& launcher, Options options);
   ~LocalMode();
 
-  // Fails if another operator runs here, or the state can't be read.
+  // Starts all components. Fails if another operator uses the data directory, if the stored objects cannot be
+  // read, or if the HTTP port cannot be bound.
   env::Task<Status> Start();
-  // Brokers are stopped with grace; their Pods stay in the state.
+  // Stops all components and shuts the brokers down gracefully. Their Pods remain in the store.
   env::Task<void> Stop();
 
+  // Returns the current state for the status table. This method and the following ones require a successful
+  // Start().
   TableInput Look() const { return {clusters(), topics(), faults()}; }
-  // The parts of it.
+  // Return the individual parts of that state.
   std::map<k8s::ObjectName, api::ClusterStatus> clusters() const;
   std::vector<TopicRow> topics() const;
   std::vector<std::string> faults() const;
-  // How often what Topics are and have for a status has changed.
+  // Returns a counter that increases whenever a Topic or its status changes.
   uint64_t topic_changes() const;
   env::Endpoint http() const;
 
@@ -50,7 +54,7 @@ class LocalMode {
   std::unique_ptr<Parts> parts_;
 };
 
-// Where a running local operator can be asked: the file holds "host:port".
+// Returns the path of the file in which a running local operator stores its HTTP address as "host:port".
 std::string HttpAddressFile(const std::string& data_directory);
 
 }  // namespace dohle

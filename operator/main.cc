@@ -1,4 +1,4 @@
-// dohle-operator: the composition root.
+// The entry point of dohle-operator. It creates the real environment and runs the requested command.
 
 #include <malloc.h>
 
@@ -44,7 +44,7 @@ void SetUpLog(const OperatorCommand& command) {
   if (command.log_level == "error") log::SetLevel(log::Level::kError);
 }
 
-// --- on Kubernetes
+// Running on Kubernetes.
 
 StatusOr<k8s::ServerAccess> Access(env::FileSystem& files, const OperatorCommand& command) {
   const std::string host = env::EnvironmentVariable("KUBERNETES_SERVICE_HOST");
@@ -100,7 +100,7 @@ int ServeOnKubernetes(env::PosixEnv& posix, const OperatorCommand& command) {
   posix.WaitForTermination();
   log::Info("operator", "stopping");
   env::RunAndWait(*env.executors[0], dohle.Stop());
-  // The client goes after its executor: from this thread it may not before.
+  // This thread may destroy the client only after the client's executor has stopped.
   posix.Stop();
   return 0;
 }
@@ -122,7 +122,7 @@ int RemoveFinalizers(env::PosixEnv& posix, const OperatorCommand& command) {
   return 0;
 }
 
-// --- without it
+// Running in local mode.
 
 void Tell(const std::vector<std::string>& lines) {
   for (const std::string& line : lines) log::Info("operator", "{}", line);
@@ -130,7 +130,8 @@ void Tell(const std::vector<std::string>& lines) {
 
 env::Task<void> ShowLines(LocalMode* local, env::StopSignal* stop) {
   ChangedLines of_clusters, of_topics;
-  std::optional<uint64_t> told_topics;  // their changes: there may be thousands of them
+  // There may be thousands of Topics, so they are compared only when their change counter has moved.
+  std::optional<uint64_t> told_topics;
   while (!stop->stopped()) {
     Tell(of_clusters.Of({local->clusters(), {}, local->faults()}));
     if (const uint64_t changes = local->topic_changes(); changes != told_topics) {
@@ -144,7 +145,8 @@ env::Task<void> ShowLines(LocalMode* local, env::StopSignal* stop) {
 
 constexpr std::string_view kStopping = "stopping the brokers; another Ctrl-C ends them at once";
 
-// On an I/O thread: a terminal that is held (Ctrl-S) takes nothing, and the brokers are to be looked after.
+// Writes `text` on an I/O thread. A terminal that is paused with Ctrl-S blocks the write, which must not stop
+// the operator from managing the brokers.
 env::Task<bool> Show(env::BlockingPool* pool, std::string text) {
   absl::AnyInvocable<bool()> write = [&text] {
     return std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0;
@@ -155,7 +157,7 @@ env::Task<bool> Show(env::BlockingPool* pool, std::string text) {
 env::Task<void> ShowTable(env::BlockingPool* pool, LocalMode* local, env::StopSignal* stop) {
   while (!stop->stopped()) {
     const TableInput seen = local->Look();
-    // Home, the text, and nothing of what stood there before.
+    // The escape sequences move the cursor to the top left corner and clear the screen.
     std::string text =
         "\x1b[H\x1b[2J" + StatusTable(seen) + "\nCtrl-C stops the brokers; their data stays.\n";
     const bool shown = co_await Show(pool, std::move(text));
@@ -166,7 +168,8 @@ env::Task<void> ShowTable(env::BlockingPool* pool, LocalMode* local, env::StopSi
   co_await Show(pool, fmt::format("{}\n", kStopping));
 }
 
-// Some senders (timeout, a shell and its terminal) signal twice in a row and mean it once.
+// Makes another signal terminate the process, but only after a second. Some senders, such as timeout(1) or a
+// shell and its terminal, deliver one request as two signals.
 env::Task<void> HeedAnotherSignal() {
   co_await env::Sleep(absl::Seconds(1));
   env::PosixEnv::EndAtNextSignal();
@@ -204,7 +207,7 @@ int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command) {
   posix.WaitForTermination();
   stop.Stop();
   log::Info("operator", "{}", kStopping);
-  // A broker that hangs has a minute and more to end.
+  // A hung broker may take more than a minute to stop, so let the user cut the wait short.
   env::Spawn(*env.executors[0], HeedAnotherSignal());
   env::RunAndWait(*env.executors[0], local.Stop());
   posix.Stop();
@@ -228,8 +231,9 @@ int RunCommand(env::PosixEnv& posix, const OperatorCommand& command) {
   return 0;
 }
 
-// What takes megabytes for a moment (a page of metrics, a look at thousands of topics) goes back to the
-// kernel at once. By itself glibc learns from the first such block to keep the next ones.
+// Makes glibc return large blocks, such as a metrics page or a snapshot of thousands of topics, to the kernel
+// as soon as they are freed. By default, glibc raises its thresholds after the first such block and keeps the
+// later ones.
 void GiveMemoryBack() {
   constexpr int kBlockBytes = 128 << 10;
   mallopt(M_MMAP_THRESHOLD, kBlockBytes);
@@ -249,7 +253,7 @@ int Main(int argc, char** argv) {
     return 0;
   }
   SetUpLog(*command);
-  // One loop: everything of the operator is on one executor.
+  // The whole operator runs on one executor, so one event loop is enough.
   env::PosixEnv posix({.event_loops = 1, .io_threads = 2});
   if (command->action == OperatorCommand::Action::kRemoveFinalizers) return RemoveFinalizers(posix, *command);
   if (command->action != OperatorCommand::Action::kServe) {

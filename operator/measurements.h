@@ -52,7 +52,8 @@ class Measurements {
   // Measures all targets until `stop` is signalled. A cluster that does not respond delays no other cluster.
   env::Task<void> Run(env::StopSignal* stop);
 
-  // Returns the figures of a topic in the cluster of the target `key`, or nothing if they are not known yet.
+  // Returns the measurements of a topic in the cluster of the target `key`, or nothing if they are not known
+  // yet.
   std::optional<reconcile::TopicMeasures> Of(const std::string& key, const std::string& topic) const;
   // Returns the latest lag in the cluster of the target `key`, or null before the first measurement.
   std::shared_ptr<const kafka::lag::LagSnapshot> Lag(const std::string& key) const;

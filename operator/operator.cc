@@ -28,7 +28,7 @@ namespace {
 using reconcile::ClusterController;
 using reconcile::TopicController;
 
-// Events go to the API server, and are counted.
+// Sends events to the API server and counts them in the metrics.
 class RecordedEvents : public reconcile::EventSink {
  public:
   RecordedEvents(k8s::EventRecorder& recorder, runtime::OperatorMetrics& metrics)
@@ -60,7 +60,7 @@ http::HttpResponse Text(int status, std::string body) {
   return response;
 }
 
-// One sample each: 1 for True, 0 for False, -1 for Unknown.
+// Writes one sample for each condition: 1 for True, 0 for False and -1 for Unknown.
 void SampleConditions(const std::vector<api::Condition>& conditions, runtime::MetricLabels labels,
                       runtime::MetricSink* sink) {
   labels.emplace_back("condition", "");
@@ -126,7 +126,7 @@ struct Operator::Parts {
   bool Leads() const { return !election || election->Leads(); }
   bool Synced() const { return clusters.synced() && topics.synced(); }
   void Lead() {
-    if (!Synced()) return;  // LeadWhenSynced will
+    if (!Synced()) return;  // LeadWhenSynced() calls this function again.
     clusters.Act();
     topics.Act();
   }
@@ -319,7 +319,7 @@ env::Task<void> Operator::Stop() {
   p.kafka.Close();
   co_await p.clusters.Stop();
   co_await p.topics.Stop();
-  // The lease is given back by then, or some requests have gone unanswered: a matter of seconds in any case.
+  // Wait until the Lease is released or the requests for that have timed out. Either takes seconds at most.
   co_await p.electing.WaitForNone();
 }
 
@@ -338,7 +338,7 @@ std::vector<TopicRow> Operator::topics() const {
   rows.reserve(topics.size());
   for (const auto& [name, topic] : topics) {
     TopicRow& row = rows.emplace_back(RowOf(name, topic->status));
-    // What was measured since a status was written is newer.
+    // Prefer the latest measurements, which are newer than the values in the status.
     const auto measured = parts_->measurements.Of(reconcile::KafkaKey(*topic), topic->KafkaName());
     if (!measured) continue;
     row.bytes = measured->bytes;

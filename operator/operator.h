@@ -1,5 +1,5 @@
-// The operator as a whole, over whichever API server: makes the parts, starts and stops them. Everything on
-// one executor.
+// Assembles the operator's components on top of any k8s::Client, and starts and stops them. The class is not
+// thread-safe and must be used on the first executor.
 #pragma once
 
 #include <map>
@@ -22,34 +22,38 @@ namespace dohle {
 class Operator {
  public:
   struct Options {
-    std::string identity;                  // of this process alone; begins with the Pod's name
-    std::string ns;                        // looked after; "" = all
-    std::optional<k8s::ObjectName> lease;  // of the leader; none: there is no other operator
-    env::Endpoint http;                    // metrics and health
-    bool partition_metrics = true;         // a series for each group and partition
-    std::vector<http::HttpRoute> routes;   // served there besides
+    // The identity for leader election and Events. It must be unique to this process. On Kubernetes, it
+    // begins with the Pod's name.
+    std::string identity;
+    std::string ns;  // The namespace to watch. Empty for all namespaces.
+    // The Lease for leader election. If unset, this process always leads.
+    std::optional<k8s::ObjectName> lease;
+    env::Endpoint http;                   // The address for the metrics and health endpoints.
+    bool partition_metrics = true;        // If false, the operator publishes no kafka_* series.
+    std::vector<http::HttpRoute> routes;  // Additional routes for the HTTP server.
     resources::Options resources;
   };
 
-  // `env` and `client` outlive it.
+  // `env` and `client` must outlive this object.
   Operator(env::Env& env, k8s::Client& client, Options options);
   ~Operator();
 
-  // On the first executor. Fails if the port of `http` can't be had; what the API server doesn't answer is
-  // asked again.
+  // Starts the HTTP server, the informers, the election and the controllers. Fails if the HTTP port cannot be
+  // bound. An unreachable API server is not an error, because requests are retried in the background.
   env::Task<Status> Start();
-  // Gives leadership back; ends when nothing is under way any more. `client` is needed until then.
+  // Releases the Lease, and completes when the reconciliations in progress have finished. `client` must
+  // remain usable until then.
   env::Task<void> Stop();
 
-  // As bound.
+  // Returns the address that the HTTP server is bound to. Requires a successful Start().
   env::Endpoint http() const;
-  // All informers have a whole picture.
+  // Returns true once all informers have completed their initial list.
   bool synced() const;
 
-  // For the live table: what is known now.
+  // Return the latest known state, for the status table of local mode.
   std::map<k8s::ObjectName, api::ClusterStatus> clusters() const;
   std::vector<TopicRow> topics() const;
-  // How often the Topics, their statuses included, have changed.
+  // Returns a counter that increases whenever a Topic or its status changes.
   uint64_t topic_changes() const;
 
  private:

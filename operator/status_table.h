@@ -1,4 +1,5 @@
-// What runs, as text: a table for terminals that is drawn again and again, and lines for logs. Pure.
+// Formats the state of Clusters and Topics in local mode, either as a table that is redrawn in a terminal or
+// as log lines. Nothing here performs I/O.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +15,12 @@
 
 namespace dohle {
 
-// What is shown of a Topic. There may be thousands, looked at every half second.
+// The displayed values of one Topic. The struct is small, because thousands of rows may be built twice a
+// second.
 struct TopicRow {
   std::string name;
   bool ready = false;
-  std::string why;  // it isn't; "" mostly
+  std::string why;  // The message of a condition that needs attention. It is usually empty.
   int32_t partitions = 0;
   int64_t bytes = 0;
   double bytes_in_per_second = 0, bytes_out_per_second = 0;
@@ -28,24 +30,27 @@ TopicRow RowOf(const k8s::ObjectName& name, const api::TopicStatus& status);
 
 struct TableInput {
   std::map<k8s::ObjectName, api::ClusterStatus> clusters;
-  std::vector<TopicRow> topics;     // in the order of their names
-  std::vector<std::string> faults;  // of manifests, "FILE:LINE: FIELD: sentence"; of what else is wrong here
+  std::vector<TopicRow> topics;  // Sorted by name.
+  // Errors in manifests, as "FILE:LINE: FIELD: message", and other problems of local mode.
+  std::vector<std::string> faults;
 };
 
-// At most kMaxTableTopics topics, those with the most traffic first.
+// The table shows at most this many topics, starting with those that have the most traffic.
 inline constexpr size_t kMaxTableTopics = 30;
 std::string StatusTable(const TableInput& input);
 
-// Tells what has changed since it told last.
+// Turns successive states into log lines that report only the changes. The class is not thread-safe.
 class ChangedLines {
  public:
-  // One line for each resource whose line is another one; then those that are gone.
+  // Returns one line for each new error and for each resource whose description has changed since the
+  // previous call, followed by one line for each resource that has disappeared.
   std::vector<std::string> Of(const TableInput& input);
 
  private:
   struct Told {
-    size_t fingerprint = 0;  // of the text
+    size_t fingerprint = 0;  // The hash of the last reported description.
     bool of_resource = false;
+    // The number of the last call in which the entry was present.
     uint64_t look = 0;
   };
   void Add(const std::string& what, const std::string& text, std::vector<std::string>& lines);
@@ -54,7 +59,7 @@ class ChangedLines {
   uint64_t look_ = 0;
 };
 
-// "1.5 MiB", "0 B".
+// Formats a size, for example as "1.5 MiB" or "0 B".
 std::string HumanBytes(double bytes);
 
 }  // namespace dohle

@@ -42,13 +42,13 @@ api::TopicStatus Topic(double in) {
   return topic;
 }
 
-// In place of the Topic of that name, if there is one.
+// Adds a Topic, or replaces the Topic with the same name.
 void Set(TableInput& input, const std::string& name, const api::TopicStatus& status) {
   std::erase_if(input.topics, [&](const TopicRow& row) { return row.name == name; });
   input.topics.push_back(RowOf({"default", name}, status));
 }
 
-TEST(HumanBytes, TakesTheUnitThatFits) {
+TEST(HumanBytes, ChoosesSuitableUnit) {
   EXPECT_EQ(HumanBytes(0), "0 B");
   EXPECT_EQ(HumanBytes(1023), "1023 B");
   EXPECT_EQ(HumanBytes(1536), "1.5 KiB");
@@ -98,7 +98,7 @@ TEST(StatusTable, ShowsTheBusiestOfManyTopics) {
   EXPECT_THAT(table, HasSubstr("... and 5 topics more\n"));
 }
 
-TEST(ChangedLines, TellsEachChangeOnce) {
+TEST(ChangedLines, ReportsEachChangeOnce) {
   ChangedLines changed;
   TableInput input;
   input.clusters[{"default", "quickstart"}] = Cluster();
