@@ -2,7 +2,7 @@ add_subdirectory(bench)
 add_subdirectory(sim)
 add_subdirectory(topics)
 
-# Layers and style of the whole tree.
+# Checks the include layers and the style rules of the whole tree.
 add_test(NAME tidy COMMAND ${CMAKE_SOURCE_DIR}/tests/tidy/run)
 set_tests_properties(tidy PROPERTIES LABELS "tidy;long")
 
@@ -21,7 +21,7 @@ set_tests_properties(charts PROPERTIES LABELS unit)
 add_test(NAME crd_coverage COMMAND ${CMAKE_SOURCE_DIR}/tests/crd_coverage/crd_coverage_test.py)
 set_tests_properties(crd_coverage PROPERTIES LABELS unit)
 
-# `fuzzers` builds every fuzz target; fuzzers.txt names them for tests/fuzz/run.
+# The `fuzzers` target builds every fuzz target. fuzzers.txt lists them for tests/fuzz/run.
 if(DOHLE_FUZZ)
   get_property(fuzzers GLOBAL PROPERTY DOHLE_FUZZERS)
   add_custom_target(fuzzers DEPENDS ${fuzzers})
@@ -30,7 +30,7 @@ if(DOHLE_FUZZ)
 endif()
 add_subdirectory(conformance)
 
-# An image needs a binary as it ships: not in a build with sanitizers.
+# The image tests need the binaries as they are shipped, so builds with sanitizers or fuzzers omit them.
 foreach(program dohle-broker dohle-operator)
   if(TARGET ${program} AND NOT DOHLE_SANITIZE AND NOT DOHLE_FUZZ)
     add_test(NAME image-${program}

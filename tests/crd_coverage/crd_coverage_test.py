@@ -13,7 +13,8 @@ CRD_FILES = {"Cluster": "clusters.dohle.dev.yaml", "Topic": "topics.dohle.dev.ya
 def crd_fields(kind):
     """Returns the paths of all fields below spec and status, such as "spec.listeners[].port".
 
-    It follows the indentation of what dohle-crd writes, so that the test needs no YAML library."""
+    The function follows the indentation of dohle-crd's output, so that the test needs no YAML library.
+    """
     fields, open_keys = set(), []
     for line in (ROOT / "manifests/crds" / CRD_FILES[kind]).read_text().splitlines():
         indent = len(line) - len(line.lstrip())

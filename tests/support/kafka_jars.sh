@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Fetches Apache Kafka, our oracle, from Maven Central and prints the class path of its jars on standard output.
+# Downloads Apache Kafka, the reference implementation for the tests, from Maven Central. Prints the class
+# path of its jars on standard output.
 #
-#   class_path=$(tests/support/kafka_jars.sh)           # a:b:c …, brokers and tools start from it
-#   directory=$(tests/support/kafka_jars.sh --dir)      # the folder that holds the jars
+#   class_path=$(tests/support/kafka_jars.sh)           # The class path for the broker and the tools.
+#   directory=$(tests/support/kafka_jars.sh --dir)      # The directory that holds the jars.
 #
-# The jars live in ${DOHLE_CACHE:-$HOME/.cache/dohle}/kafka-<version>: fetched once, then found. Concurrent callers
-# wait for each other. Fails with a message when Maven can't be reached; then no test that needs the oracle may pass.
+# The jars are cached in ${DOHLE_CACHE:-$HOME/.cache/dohle}/kafka-<version>. Concurrent callers wait for each
+# other. The script fails if the download fails, and a test that needs Apache Kafka must then fail too.
 set -euo pipefail
 
 version=${DOHLE_KAFKA_VERSION:-4.3.1}
@@ -15,7 +16,7 @@ jars=$cache/jars
 fetch() {
   command -v mvn >/dev/null || { echo "kafka_jars.sh: no mvn on the path, can't fetch Apache Kafka $version" >&2; exit 1; }
   work=$(mktemp -d "$cache/fetch.XXXXXX")
-  trap 'rm -rf "$work"' EXIT  # runs after this function: `work` can't be local
+  trap 'rm -rf "$work"' EXIT  # The trap runs after this function returns, so `work` cannot be local.
   {
     cat <<POM
 <project>
@@ -29,7 +30,7 @@ POM
         kafka-group-coordinator-api kafka-share-coordinator kafka-transaction-coordinator kafka-shell; do
       echo "<dependency><groupId>org.apache.kafka</groupId><artifactId>$artifact</artifactId><version>$version</version></dependency>"
     done
-    # Kafka speaks slf4j 1.7; without a binding it would be silent.
+    # Kafka logs through slf4j 1.7, which prints nothing without a binding.
     echo "<dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>"
     echo "</dependencies></project>"
   } >"$work/pom.xml"

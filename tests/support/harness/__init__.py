@@ -1,1 +1,1 @@
-"""What the tests that need a running broker share: brokers under test, packages from registries, scenarios."""
+"""The scenario suites share this package. It runs brokers, installs client libraries and provides assertions."""

@@ -1,4 +1,4 @@
-"""A broker under test: Apache Kafka (the oracle) or Dohle, in a directory of its own, on ports chosen at run time."""
+"""Runs a single Dohle or Apache Kafka broker in its own directory, on ports that are chosen at run time."""
 
 import os
 import random
@@ -13,7 +13,7 @@ from .process import PATIENCE, Failure, die_with_parent, run
 
 CLUSTER_ID = "4L6g3nShT-eMCtK--X86sw"
 
-# Small numbers where Kafka's defaults would make tests wait: nothing here changes what is tested.
+# The base configuration. It lowers the Kafka defaults that would only make the tests wait.
 _BASE = {
     "process.roles": "broker,controller",
     "node.id": "1",
@@ -28,7 +28,8 @@ _BASE = {
     "share.coordinator.state.topic.replication.factor": "1",
     "share.coordinator.state.topic.min.isr": "1",
     "group.initial.rebalance.delay.ms": "0",
-    "broker.session.timeout.ms": "2500",  # else Apache refuses its own new incarnation for 9 s after a kill
+    # With the default, Apache Kafka rejects the registration of a restarted broker for 9 s after a kill.
+    "broker.session.timeout.ms": "2500",
     "broker.heartbeat.interval.ms": "500",
     "group.min.session.timeout.ms": "500",
     "group.consumer.min.session.timeout.ms": "500",
@@ -41,12 +42,17 @@ _BASE = {
 
 
 def held_port():
-    """A socket that keeps a port for a server of ours: others can't bind it, a server that sets SO_REUSEADDR (both kinds do) may listen on it."""
+    """Returns a bound socket that reserves a random port until it is closed.
+
+    Other calls cannot take the port. A server that sets SO_REUSEADDR, as both brokers do, can still listen on
+    it.
+    """
     while True:
         port = random.randrange(12000, 32000)
         holder = socket.socket()
         try:
-            holder.bind(("127.0.0.1", port))  # without the option: so that nobody else's held port is taken
+            # Bind before setting SO_REUSEADDR, so that the call fails if another test has reserved the port.
+            holder.bind(("127.0.0.1", port))
             holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             return holder
         except OSError:
@@ -63,7 +69,7 @@ def free_port():
 
 
 def answers(port, host="127.0.0.1"):
-    """Does a Kafka broker answer ApiVersions v0 there?"""
+    """Returns whether a Kafka broker at this address responds to an ApiVersions v0 request."""
     try:
         with socket.create_connection((host, port), timeout=2 * PATIENCE) as connection:
             connection.sendall(struct.pack(">ihhih", 10, 18, 0, 1, -1))
@@ -77,20 +83,24 @@ def answers(port, host="127.0.0.1"):
 
 
 class Broker:
-    """start(), stop(), kill(), and both again on the same directory and ports."""
+    """Controls one broker process. A restart reuses the same directory and ports.
+
+    Subclasses implement format() and command(). `overrides` maps property names to values that replace the
+    base configuration.
+    """
 
     name = "?"
-    heap = "512m"  # of those that run in a JVM
+    heap = "512m"  # The maximum heap size. It applies only to Apache Kafka.
 
     def __init__(self, directory, overrides=None):
         self.directory = directory
         self.data = directory / "data"
         self.log_path = directory / f"{self.name}.log"
-        self.overrides = overrides or {}  # None as value leaves a property out
+        self.overrides = overrides or {}  # A value of None removes the property.
         self.port = self.controller_port = None
         self.process = None
-        self.environment = {}  # what the broker's process gets beside ours
-        self.prefix = ()  # words in front of its command
+        self.environment = {}  # Additional environment variables of the broker process.
+        self.prefix = ()  # The arguments that precede the broker's command, such as nsenter.
         directory.mkdir(parents=True, exist_ok=True)
 
     @property
@@ -111,7 +121,7 @@ class Broker:
         return path
 
     def format(self, properties, *words):
-        """Formats the directories; words: what the tool is told about voters and features."""
+        """Formats the log directories. `words` are the storage tool's options for voters and features."""
         raise NotImplementedError
 
     def command(self, properties):
@@ -142,7 +152,7 @@ class Broker:
         raise Failure(f"{self.name} ended with code {self.process.returncode} at its start\n{self.log_tail()}")
 
     def stop(self, timeout_s=60):
-        """A clean stop (SIGTERM); anything but a clean end is a Failure."""
+        """Sends SIGTERM and waits for the broker to exit. Raises Failure unless it exits cleanly in time."""
         self.process.send_signal(signal.SIGTERM)
         try:
             code = self.process.wait(timeout_s * PATIENCE)
@@ -157,7 +167,7 @@ class Broker:
         self.process.wait()
 
     def take_over(self, other):
-        """The next start is on the directory and the ports of another broker, which must be down."""
+        """Makes the next start use the data directory and the ports of `other`, which must be stopped."""
         self.data, self.port, self.controller_port = other.data, other.port, other.controller_port
         return self
 
@@ -184,7 +194,7 @@ class Broker:
 
 
 class Apache(Broker):
-    """Apache Kafka, from Maven's jars."""
+    """Runs Apache Kafka from the jars on Maven Central."""
 
     name = "apache"
 
@@ -201,7 +211,7 @@ class Apache(Broker):
 
 
 class Dohle(Broker):
-    """The broker of this repository; DOHLE_BROKER names another executable than build/bin/dohle-broker."""
+    """Runs build/bin/dohle-broker, or the executable that DOHLE_BROKER names."""
 
     name = "dohle"
 

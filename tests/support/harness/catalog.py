@@ -32,7 +32,7 @@ class Program:
 
 @dataclasses.dataclass(frozen=True)
 class Case:
-    """One test of a program. A parameterised test is one case, because only the program knows its parameters."""
+    """Describes one test. A parameterised test is one case, because only the program knows its parameters."""
 
     program: Program
     source: str
@@ -57,7 +57,7 @@ class Case:
 
 @dataclasses.dataclass
 class Match:
-    """The tests that one name refers to."""
+    """Holds the tests that one name refers to."""
 
     programs: dict = dataclasses.field(default_factory=dict)  # Maps a Program to its filters. None selects all tests.
     pytest_name: str | None = None  # A part of a pytest id, or None if pytest does not have to be asked.
@@ -114,7 +114,7 @@ def _has_scenarios(directory):
 
 
 class Catalog:
-    """The tests of the tree at `root`, except for the scenarios."""
+    """Finds the tests of the tree at `root`, except for the scenarios."""
 
     def __init__(self, root, programs):
         self._root = root

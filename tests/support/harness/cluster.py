@@ -1,7 +1,7 @@
-"""Clusters of several nodes under test, each Apache Kafka or Dohle, with static or dynamic voters.
+"""Runs clusters whose nodes are each Apache Kafka or Dohle, with a static or a dynamic controller quorum.
 
-Addresses are settled at a node's making (network.py), so that the properties of all can name them before any node runs. What
-the two kinds of node get to read is the same file.
+A node gets its addresses when it is created (see network.py), so the configuration of every node can name
+them before any node runs. Both kinds of node read the same properties file.
 """
 
 import base64
@@ -20,7 +20,7 @@ from .scenario import check, eventually
 APACHE, DOHLE = "apache", "dohle"
 BOTH, BROKER, CONTROLLER = "broker,controller", "broker", "controller"
 
-# What Dohle doesn't serve yet: finalised at 0, so that no node of either kind counts on it.
+# Dohle does not support these features yet. They are finalized at level 0, so that no node relies on them.
 LEVELS = {"group.version": 0, "transaction.version": 0, "share.version": 0, "streams.version": 0}
 
 _SETTINGS = {
@@ -33,14 +33,14 @@ _SETTINGS = {
     "share.coordinator.state.topic.min.isr": "2",
     "group.coordinator.rebalance.protocols": "classic",
     "auto.create.topics.enable": "false",
-    "auto.leader.rebalance.enable": "false",  # preferred leaders come back when a scenario asks for them
+    "auto.leader.rebalance.enable": "false",  # Preferred leaders are elected only when a scenario requests it.
     "controlled.shutdown.enable": "true",
-    "broker.session.timeout.ms": "4000",  # nodes that share a busy machine fence each other with less
+    "broker.session.timeout.ms": "4000",  # With a shorter timeout, healthy brokers are fenced on a busy machine.
 }
 
 
 def random_uuid():
-    """As Kafka writes them: base64 without padding, never with a dash in front."""
+    """Returns a UUID in Kafka's format, which is URL-safe base64 without padding or a leading dash."""
     while True:
         text = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")
         if not text.startswith("-"):
@@ -48,23 +48,27 @@ def random_uuid():
 
 
 class Node:
-    """One member: an id, addresses and a data directory that stay, and the program of one kind or the other that runs on them."""
+    """Represents one member of a cluster.
+
+    Its id, addresses and data directory are fixed, but the program that runs on them can change between
+    Apache Kafka and Dohle.
+    """
 
     def __init__(self, cluster, node_id, kind, roles):
         self.cluster, self.node_id, self.roles = cluster, node_id, roles
         self.directory = cluster.directory / f"node-{node_id}"
         self.directory_id = random_uuid()
         self.paused = False
-        self.apart = False  # its network is cut: it isn't asked anything
+        self.apart = False  # True while the node is cut off from the network. The harness then sends it no requests.
         self.host, self.port, self.controller_port, self._prefix = cluster.network.place(node_id)
-        self.environment = {}  # what its process gets beside ours
+        self.environment = {}  # Additional environment variables of the node's process.
         self._formatted = False
-        self._running = False  # as far as we have to do with it
-        self.overrides = {}  # properties of this node alone
+        self._running = False  # True if the test has started the node and has not stopped it since.
+        self.overrides = {}  # The properties that apply only to this node.
         self.become(kind)
 
     def become(self, kind):
-        """The next start is of this kind, on the same directory. The node must be down."""
+        """Makes the next start run the program `kind` on the same directory. The node must be stopped."""
         if not (self.directory / "data").exists():
             self.directory.mkdir(parents=True, exist_ok=True)
         self.kind = kind
@@ -79,11 +83,13 @@ class Node:
 
     @property
     def log_dirs(self):
-        """The first holds the metadata."""
+        """Returns the log directories. The first one holds the metadata log."""
         return [pathlib.Path(path) for path in self.overrides.get("log.dirs", str(self.data)).split(",")]
 
     def partition_directory(self, topic, partition):
-        """Where its replica lies; where the first would be, if it has none."""
+        """Returns the directory of the node's replica, or its path in the first log directory if there is
+        none.
+        """
         places = [path / f"{topic}-{partition}" for path in self.log_dirs]
         return next((place for place in places if place.is_dir()), places[0])
 
@@ -131,7 +137,7 @@ class Node:
         return self.program.write_properties()
 
     def launch(self):
-        """Starts the program and doesn't wait; formats the directory before the first time."""
+        """Starts the process without waiting for it. Formats the log directories before the first start."""
         properties = self.write_properties()
         if not self._formatted:
             self.program.format(properties, *self.cluster.format_words(self))
@@ -141,11 +147,11 @@ class Node:
         return self
 
     def forget(self):
-        """The directory was emptied: the next start formats it again."""
+        """Makes the next start format the log directories again. Call it after emptying them."""
         self._formatted = False
 
     def death(self):
-        """What is to be said of a process that ended unasked; None of all others."""
+        """Returns a description of the exit if the process has exited unexpectedly, and None otherwise."""
         if not self._running or self.alive():
             return None
         return f"node {self.node_id} ({self.kind}) ended with code {self.program.process.returncode}\n{self.program.log_tail()}"
@@ -155,7 +161,7 @@ class Node:
 
     def await_answer(self, timeout_s=90):
         try:
-            answer = eventually(self._answers_or_died, f"node {self.node_id} ({self.kind}) answers", timeout_s, 0.05)
+            answer = eventually(self._answers_or_died, f"node {self.node_id} ({self.kind}) responds to requests", timeout_s, 0.05)
         except Failure as failure:
             raise Failure(f"{failure}\n{self.program.log_tail()}") from None
         if answer is not True:
@@ -170,7 +176,7 @@ class Node:
         self.program.stop(timeout_s)
 
     def leave(self):
-        """Asks for a clean stop and doesn't wait."""
+        """Sends SIGTERM without waiting for the process to exit."""
         self._running = False
         self.program.process.send_signal(signal.SIGTERM)
 
@@ -180,7 +186,7 @@ class Node:
         self.paused = False
 
     def pause(self):
-        """SIGSTOP: connections stay, nothing answers."""
+        """Suspends the process with SIGSTOP. Its connections stay open, but it does not respond."""
         self.program.process.send_signal(signal.SIGSTOP)
         self.paused = True
 
@@ -205,13 +211,17 @@ class Node:
 
 
 class Cluster:
-    """nodes: {id: (kind, roles)}. voters: "static" (controller.quorum.voters, kraft.version 0) or "dynamic" (KIP-853)."""
+    """Controls a set of nodes. As a context manager, it kills them on exit.
+
+    `nodes` maps each node id to (kind, roles). `voters` is "static" (controller.quorum.voters with
+    kraft.version 0) or "dynamic" (KIP-853). `overrides` holds properties for all nodes.
+    """
 
     def __init__(self, directory, nodes, voters="static", overrides=None, programs=None, network=None):
         self.directory = directory
         self.network = network or Loopback()
         self.voters = voters
-        self.release = None  # whose metadata.version it begins at; None: the newest
+        self.release = None  # The release that determines the initial metadata.version. None selects the newest.
         self.overrides = overrides or {}
         self.programs = programs or brokers.KINDS
         self.nodes = {}
@@ -233,7 +243,7 @@ class Cluster:
 
     @property
     def bootstrap(self):
-        """Of all brokers, so that clients find one that lives; those that serve come first."""
+        """Returns the addresses of all brokers as a bootstrap list. The brokers that are serving come first."""
         return ",".join(node.bootstrap for node in sorted(self.brokers(), key=lambda node: not node.serves()))
 
     @property
@@ -241,7 +251,7 @@ class Cluster:
         return ",".join(node.controller_address for node in self.controllers())
 
     def add(self, node_id, kind, roles):
-        """One more node, not started; no initial voter."""
+        """Adds a node that is not an initial voter, and returns it without starting it."""
         self.nodes[node_id] = Node(self, node_id, kind, roles)
         self.nodes[node_id].directory_id = None
         return self.nodes[node_id]
@@ -267,7 +277,7 @@ class Cluster:
         return ["--initial-controllers", voters, *features]
 
     def start(self, timeout_s=150):
-        """Starts all, and waits until the brokers know of each other."""
+        """Starts all nodes, and waits until every broker lists all the others."""
         for node in self.nodes.values():
             node.launch()
         for node in self.nodes.values():
@@ -276,17 +286,19 @@ class Cluster:
         return self
 
     def await_brokers(self, timeout_s=60):
-        """Until every broker that serves is registered and unfenced in the eyes of every other."""
+        """Waits until every serving broker reports exactly the serving brokers as registered and unfenced."""
         wanted = {node.node_id for node in self.brokers() if node.serves()}
         for node in self.brokers():
             if node.serves():
-                eventually(lambda n=node: self.state.brokers(n) == wanted, f"brokers {sorted(wanted)} in node {node.node_id}'s eyes", timeout_s)
+                eventually(lambda n=node: self.state.brokers(n) == wanted,
+                           f"node {node.node_id} lists the brokers {sorted(wanted)}", timeout_s)
 
     def await_whole(self, *topics, timeout_s=60):
-        """Until every partition of the topics (default: all) has a leader and all its replicas in sync."""
-        eventually(lambda: self.state.whole(topics), f"all replicas in sync: {topics or 'all topics'}", timeout_s)
-        for topic in topics:  # Apache's brokers tell of a leader before they have made its replica
-            eventually(lambda t=topic: [self.state.high_watermark(t, p) for p in self.state.partitions(t)], f"the leaders of {topic} serve", timeout_s)
+        """Waits until every partition of `topics` (by default, all topics) has a leader and a full ISR."""
+        eventually(lambda: self.state.whole(topics), f"all replicas of {topics or 'all topics'} are in sync", timeout_s)
+        for topic in topics:  # Apache Kafka announces a leader before that broker has created its replica.
+            eventually(lambda t=topic: [self.state.high_watermark(t, p) for p in self.state.partitions(t)],
+                       f"the leaders of {topic} respond to ListOffsets", timeout_s)
 
     def restart(self, node):
         node.stop()
@@ -294,7 +306,11 @@ class Cluster:
         self.await_brokers()
 
     def stop(self, timeout_s=20):
-        """A clean stop of all. Apache's last nodes wait in vain for a controller to let them go, and are killed then."""
+        """Sends SIGTERM to all nodes, and kills each node that does not exit within `timeout_s`.
+
+        The last Apache Kafka nodes do not exit in time, because no controller is left to approve their
+        shutdown.
+        """
         for node in self.nodes.values():
             if node.alive():
                 node.leave()
@@ -305,7 +321,7 @@ class Cluster:
                 node.kill()
 
     def check_alive(self):
-        """No node's process ended unasked."""
+        """Raises Failure if the process of any node has exited unexpectedly."""
         deaths = [death for node in self.nodes.values() if (death := node.death())]
         check(not deaths, "\n".join(deaths))
 

@@ -1,4 +1,4 @@
-"""What a cluster says about itself, asked over the protocol: who leads, which replicas are in sync, where logs end."""
+"""Queries a cluster through the Kafka protocol for its leaders, in-sync replicas and offsets."""
 
 import collections
 
@@ -10,7 +10,10 @@ Quorum = collections.namedtuple("Quorum", "leader epoch high_watermark voters ob
 
 
 class ClusterState:
-    """Asks the nodes of a Cluster; every failure to get an answer is a Failure, so that `eventually` tries again."""
+    """Sends requests to the nodes of a Cluster.
+
+    A request that gets no response raises Failure, so that eventually() retries it.
+    """
 
     _protocol = None
 
@@ -49,7 +52,7 @@ class ClusterState:
         return node
 
     def metadata(self, topics=None, node=None):
-        """topics: None for all."""
+        """Returns the Metadata response for `topics`, or for all topics if it is None."""
         names = None if topics is None else [{"topicId": "0" * 32, "name": name} for name in topics]
         return self.ask(node or self._serving(), "Metadata", 12, {"topics": names, "allowAutoTopicCreation": False})
 
@@ -59,10 +62,10 @@ class ClusterState:
         return {broker["brokerId"] for broker in answer["brokers"]}
 
     def topics(self, names=None, node=None):
-        """{topic: {partition: Partition}}"""
+        """Returns {topic: {partition index: Partition}} for `names`, or for all topics if it is None."""
         found = {}
         for topic in self.metadata(names, node)["topics"]:
-            if topic["errorCode"] not in (0, 5):  # 5: a leader is missing, which the partitions tell
+            if topic["errorCode"] not in (0, 5):  # 5 is LEADER_NOT_AVAILABLE, which the partitions also show.
                 raise Failure(f"topic {topic['name']}: error {topic['errorCode']}")
             found[topic["name"]] = {p["partitionIndex"]: Partition(p["leaderId"], p["leaderEpoch"], p["replicaNodes"], p["isrNodes"],
                                                                    p["offlineReplicas"]) for p in topic["partitions"]}
@@ -72,11 +75,16 @@ class ClusterState:
         return self.topics([topic], node)[topic]
 
     def leader(self, topic, partition=0):
-        """The node that leads; None without one."""
+        """Returns the Node that leads the partition, or None if the partition has no leader."""
         return self._cluster.nodes.get(self.partitions(topic)[partition].leader)
 
     def whole(self, topics=()):
-        """In the eyes of every broker that serves; raises Failure with what is missing, for the reader of a failed wait."""
+        """Returns True if every serving broker reports a leader, a full ISR and no offline replica for each
+        partition.
+
+        Otherwise it raises a Failure that names the partition, so that a timeout in eventually() shows the
+        cause.
+        """
         for node in [node for node in self._cluster.brokers() if node.serves()]:
             for name, partitions in self.topics(list(topics) or None, node).items():
                 for index, p in partitions.items():
@@ -85,7 +93,7 @@ class ClusterState:
         return True
 
     def quorum(self):
-        """As the active controller tells it, through a broker."""
+        """Returns the active controller's description of the metadata quorum. A broker forwards the request."""
         body = {"topics": [{"topicName": "__cluster_metadata", "partitions": [{"partitionIndex": 0}]}]}
         answer = self.ask(self._serving(), "DescribeQuorum", 1, body)
         if answer["errorCode"] != 0:
@@ -100,7 +108,7 @@ class ClusterState:
         return self._cluster.nodes[self.quorum().leader]
 
     def high_watermark(self, topic, partition):
-        """What consumers may read up to, from the partition's leader."""
+        """Returns the high watermark that the leader of the partition reports."""
         leader = self.leader(topic, partition)
         if leader is None:
             raise Failure(f"{topic}-{partition} has no leader")
@@ -112,7 +120,7 @@ class ClusterState:
         return p["offset"]
 
     def fetch(self, node, topic, partition, offset=0, rack=""):
-        """One Fetch of a consumer to a node; the partition's part of the answer."""
+        """Sends one consumer Fetch request to `node`, and returns the partition's entry in the response."""
         ids = {t["name"]: t["topicId"] for t in self.metadata([topic])["topics"]}
         body = {"maxWaitMs": 500, "minBytes": 1, "maxBytes": 1 << 20, "isolationLevel": 0, "sessionId": 0, "sessionEpoch": -1, "rackId": rack,
                 "forgottenTopicsData": [],
@@ -124,7 +132,7 @@ class ClusterState:
         return answer["responses"][0]["partitions"][0]
 
     def create_topic(self, name, partitions, replication_factor=-1, assignment=None, configs=None):
-        """assignment: {partition: [node ids]} instead of a number of partitions."""
+        """Creates a topic. If `assignment` ({partition: [node ids]}) is given, it replaces the two counts."""
         topic = {"name": name, "numPartitions": -1 if assignment else partitions, "replicationFactor": -1 if assignment else replication_factor,
                  "assignments": [{"partitionIndex": p, "brokerIds": ids} for p, ids in (assignment or {}).items()],
                  "configs": [{"name": key, "value": str(value)} for key, value in (configs or {}).items()]}
@@ -140,7 +148,7 @@ class ClusterState:
             raise Failure(f"DeleteTopics of {name}: error {answer['errorCode']}")
 
     def elect_preferred(self):
-        """Each partition is led by its first replica again, as far as that is in sync."""
+        """Elects the preferred leader of every partition whose first replica is in sync."""
         answer = self.ask(self._serving(), "ElectLeaders", 2, {"electionType": 0, "topicPartitions": None, "timeoutMs": 30000})
         if answer["errorCode"] != 0:
             raise Failure(f"ElectLeaders: error {answer['errorCode']}")

@@ -1,4 +1,4 @@
-"""A pytest plugin that writes the collected tests to a file, so that tests/run can prepare what they need."""
+"""Makes pytest write the collected tests to a file, so that tests/run can prepare their dependencies."""
 
 import json
 import pathlib

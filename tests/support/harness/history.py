@@ -1,7 +1,8 @@
-"""What streams of records saw (interop/clients/README.md, «Streams»), held against what the logs hold in the end.
+"""Compares the histories that stream clients print with the final contents of the logs.
 
-Found are records that were acknowledged and lost, doubled, out of order, read though nobody sent them or though they are not there,
-skipped by a consumer, and committed offsets that went back.
+The checks detect acknowledged records that were lost, duplicated or reordered records, records that were
+never sent, reads that contradict the log, records that a consumer skipped, and committed offsets that moved
+backwards. "Streams" in tests/interop/clients/README.md describes the output of a stream client.
 """
 
 import collections
@@ -13,7 +14,11 @@ Ack = collections.namedtuple("Ack", "partition offset value sent_us acked_us")
 
 
 class Stream:
-    """A stream's process, while it runs and after. `argv` is the command without the stream's own words."""
+    """Runs a stream client and parses its output, which remains available after the client has exited.
+
+    `argv` is the command that starts the client, without the stream's arguments. `rate` is in records per
+    second. `hasty` selects short client timeouts.
+    """
 
     def __init__(self, argv, bootstrap, topic, partitions, name, log_path, rate=100, group=None, idempotent=True, hasty=False):
         self.name, self.topic, self.partitions, self.group, self.idempotent = name, topic, partitions, group, idempotent
@@ -22,7 +27,9 @@ class Stream:
         self._seen, self._counts = 0, collections.Counter()
 
     def count(self, word, partition=None):
-        """How many lines so far begin with the word (and the partition)."""
+        """Returns the number of output lines so far that start with `word`, optionally only for one
+        partition.
+        """
         lines = self.child.lines
         end = len(lines)
         for line in lines[self._seen:end]:
@@ -33,7 +40,9 @@ class Stream:
         return self._counts[word] if partition is None else self._counts[word, str(partition)]
 
     def await_progress(self, what, timeout_s=60):
-        """In every partition records go in and, with a group, come out and are committed."""
+        """Waits until every partition has acknowledged more records and, with a group, has more reads and
+        commits.
+        """
         goals = [("acked", 10), ("read", 10), ("committed", 1)] if self.group else [("acked", 10)]
         wanted = {(word, p): self.count(word, p) + more for word, more in goals for p in range(self.partitions)}
 
@@ -46,7 +55,7 @@ class Stream:
             raise Failure(f"{self.name}: no progress {what}: wanted {wanted}, is {missing()}\n{failure}") from None
 
     def drain(self, timeout_s=120):
-        """Ends the producing; afterwards all records have their verdict."""
+        """Stops producing, and waits until every record has been acknowledged or rejected."""
         self.child.send("drain")
         self.child.wait_for(lambda _: self.count("drained"), f"{self.name}: a verdict for everything sent", timeout_s)
 
@@ -68,11 +77,11 @@ class Stream:
         return [" ".join(words) for words in self._of("refused")]
 
     def errors(self):
-        """Everything that the client was told: records that were refused, reads and commits that failed."""
+        """Returns the output lines that report a rejected record, a failed read or a failed commit."""
         return [line for line in self.child.lines if line.startswith(("refused ", "unread ", "uncommitted "))]
 
     def sent(self):
-        """How many values there are, from NAME-0 on."""
+        """Returns the number of records sent, whose values count up from NAME-0. Call drain() first."""
         return int(self._of("drained")[0][0])
 
     def positions_read(self):
@@ -80,14 +89,21 @@ class Stream:
 
 
 def longest_gap_ms(acks, from_us=0):
-    """Between one acknowledgement and the next, of those that end after from_us: what the producer saw of an outage."""
+    """Returns the longest interval between two acknowledgements, which is the outage that the producer saw.
+
+    Intervals that end before `from_us` are ignored.
+    """
     times = sorted(ack.acked_us for ack in acks)
     gaps = [after - before for before, after in zip(times, times[1:]) if after >= from_us]
     return max(gaps, default=0) / 1000
 
 
 def check_history(streams, logs, repeating=()):
-    """logs: {partition: [(offset, value)]}, all that is there after the last fault. repeating: names of idempotent streams that may repeat themselves all the same."""
+    """Raises Failure if the history of a stream contradicts `logs`.
+
+    `logs` maps each partition to all its (offset, value) pairs after the last fault. `repeating` names the
+    idempotent streams that are nevertheless allowed to write duplicates.
+    """
     for partition, found in logs.items():
         equal(list(range(found[0][0] if found else 0, (found[-1][0] if found else -1) + 1)), [o for o, _ in found], f"offsets of partition {partition}")
     at = {(partition, offset): value for partition, found in logs.items() for offset, value in found}
@@ -112,7 +128,10 @@ def _check_acknowledged(stream, at):
 
 
 def _check_order(stream, logs):
-    """A producer's values grow in each partition; of a plain one, retries may repeat and reorder them."""
+    """Checks that the values of an idempotent producer increase strictly in each partition.
+
+    The check does not apply to other producers, because their retries can duplicate and reorder records.
+    """
     for partition, found in logs.items():
         mine = [(int(value.rpartition("-")[2]), offset) for offset, value in found if value.rpartition("-")[0] == stream.name]
         for (before, _), (after, offset) in zip(mine, mine[1:]):
@@ -120,7 +139,7 @@ def _check_order(stream, logs):
 
 
 def _check_reads(stream, logs, at):
-    """One member alone: it reads on, or again from its last commit on; nothing is left out."""
+    """Checks that the only member of a group skipped no record and never went back behind its last commit."""
     following, committed = {}, {}
     for line in stream.child.lines:
         words = line.split(" ")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Histories and logs with each fault that the checkers are for: they find it, and only then."""
+"""Tests that the history and log checks detect each kind of fault and accept correct input."""
 
 import pathlib
 import struct

@@ -8,8 +8,8 @@ The requests are derived from Kafka's schemas, so a new API or a new array field
         for path in generator.array_paths(api, versions[-1]):
             connection.send(generator.with_array(api, versions[-1], path, EQUAL))
 
-The requests do what they say. DeleteTopics deletes `Names.topic`, and UnregisterBroker unregisters
-`Names.broker_id`. A caller that must not damage the cluster passes names that it can spare, and skips such APIs.
+The requests have their normal effects. DeleteTopics deletes `Names.topic`, and UnregisterBroker unregisters
+`Names.broker_id`. A caller that must not damage the cluster passes expendable names and skips such APIs.
 """
 
 import dataclasses
@@ -35,7 +35,7 @@ _TOPIC_RESOURCE = 2
 
 @dataclasses.dataclass
 class Names:
-    """The objects that the requests refer to. If an object does not exist, its requests only reach an error path."""
+    """Names the objects that the requests refer to. Requests for a missing object only reach an error path."""
 
     topic: str = "huge"
     topic_id: str = "1" * 32

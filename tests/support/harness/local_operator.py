@@ -1,5 +1,7 @@
-"""A `dohle-operator --local` of its own, with what it runs. DOHLE_OPERATOR names another executable than build/bin/dohle-operator; the broker is
-the dohle-broker beside it.
+"""Runs a private `dohle-operator --local` process, which starts the brokers as its children.
+
+The executable is build/bin/dohle-operator, or the one that DOHLE_OPERATOR names. The operator uses the
+dohle-broker in the same directory.
 
     with LocalOperator(directory, manifests, "--partition-metrics=false") as operator:
         operator.until("Topic", "orders", ready)
@@ -21,8 +23,9 @@ PROGRAM = os.environ.get("DOHLE_OPERATOR") or pathlib.Path(__file__).resolve().p
 def ready_generation(thing):
     """Returns the generation of a Cluster or Topic that the operator has finished applying, or 0.
 
-    A Cluster is Ready whenever it serves. Only the reason AllBrokersReady says that it also matches its spec.
-    Likewise, a Topic stays Ready while its replicas change."""
+    A Cluster is Ready whenever it serves clients. Only the reason AllBrokersReady shows that it also matches
+    its spec. Likewise, a Topic stays Ready while its replicas change.
+    """
     found = next((c for c in thing.get("status", {}).get("conditions", []) if c["type"] == "Ready"), {})
     finished = found.get("status") == "True" and (thing["kind"] != "Cluster" or found["reason"] == "AllBrokersReady")
     finished = finished and found["reason"] not in ("ReplicasChanging", "ReplicasBlocked", "WaitingForBrokers")
@@ -35,7 +38,11 @@ def ready(thing):
 
 
 def node_pid(state, pod):
-    """The process of a broker, or None; the path of the operator's state in its arguments tells it from others'."""
+    """Returns the process id of the pod's broker, or None if it is not running.
+
+    The operator's state directory `state` in the command line distinguishes it from the brokers of other
+    tests.
+    """
     name = f"{state}/".encode()
     for entry in pathlib.Path("/proc").iterdir():
         if not entry.name.isdigit():
@@ -52,7 +59,7 @@ def node_pid(state, pod):
 
 
 class LocalOperator:
-    """`manifests`: the text of a YAML file; write() replaces it. Everything is below `directory`."""
+    """Starts an operator that keeps its state in `directory`. `manifests` is the initial YAML text."""
 
     def __init__(self, directory, manifests, *flags, program=PROGRAM):
         self.directory = directory
@@ -70,44 +77,46 @@ class LocalOperator:
         self.stop()
 
     def write(self, manifests):
-        """At once, as editors do."""
+        """Replaces the manifests atomically, so that the operator never reads a partial file."""
         draft = self.directory / ".draft"
         draft.write_text(manifests)
         draft.rename(self.directory / "manifests.yaml")
 
     @property
     def address(self):
-        """host:port of its metrics and health."""
+        """Returns the host:port of the operator's HTTP server, and waits for the server to start if
+        necessary.
+        """
         path = self.directory / ".dohle/http-address"
-        return eventually(lambda: path.exists() and path.read_text(), f"the operator serves\n{self.log_tail()}")
+        return eventually(lambda: path.exists() and path.read_text(), f"the operator starts its HTTP server\n{self.log_tail()}")
 
     def get(self, path):
         with urllib.request.urlopen(f"http://{self.address}{path}", timeout=20) as response:
             return response.read().decode()
 
     def find(self, kind, name):
-        """The object as it is, or {}."""
+        """Returns the current state of the object, or {} if it does not exist."""
         return next((o for o in json.loads(self.get("/objects")) if o["kind"] == kind and o["metadata"]["name"] == name), {})
 
     def until(self, kind, name, condition=ready, timeout_s=60):
-        """The object, once the condition holds of it."""
+        """Waits until the object exists and satisfies `condition`, and returns the object."""
         def look():
             if self.process.poll() is not None:
                 raise Failure(f"the operator has ended\n{self.log_tail()}")
             thing = self.find(kind, name)
             return thing if thing and condition(thing) else None
-        return eventually(look, f"{kind} {name}\n{self.log_tail()}", timeout_s)
+        return eventually(look, f"{kind} {name} reaches the expected state\n{self.log_tail()}", timeout_s)
 
     def log_tail(self):
         return self.log_path.read_text(errors="replace")[-3000:]
 
     def stop(self):
-        """With its brokers."""
+        """Stops the operator and its brokers."""
         if self.process.poll() is not None:
             return
         self.process.send_signal(signal.SIGTERM)
         try:
-            self.process.wait(60)  # a broker with many partitions takes its time
+            self.process.wait(60)  # A broker with many partitions needs a long time to shut down.
         except subprocess.TimeoutExpired:
             self.process.kill()
             self.process.wait()

@@ -1,4 +1,4 @@
-"""The bytes of partitions' logs on disk, batch by batch, and whether replicas hold the same."""
+"""Reads record batches from the segment files of a partition, and compares replicas byte by byte."""
 
 import struct
 
@@ -10,7 +10,7 @@ _LEAST_BATCH = 61
 
 
 def batches(directory):
-    """[(base offset, last offset, bytes)] of a partition's segments in order; a torn end of the last one is left out."""
+    """Returns (base offset, last offset, bytes) for each batch in log order. Omits an incomplete final batch."""
     found = []
     for path in sorted(directory.glob("*.log")):
         data, at = path.read_bytes(), 0
@@ -30,8 +30,12 @@ def below(directory, high_watermark, start):
 
 
 def check_equal_below(directories, high_watermark, what):
-    """directories: {who: the partition's folder there}. All hold the same bytes from where the shortest begins up to the high watermark;
-    returns how many bytes these are."""
+    """Checks that all replicas hold the same batches below the high watermark, and returns their size in
+    bytes.
+
+    `directories` maps the name of each replica to its partition directory. The comparison starts at the first
+    offset that all replicas still have.
+    """
     starts = {who: min((base for base, _, _ in batches(path)), default=0) for who, path in directories.items()}
     start = max(starts.values())
     held = {who: below(path, high_watermark, start) for who, path in directories.items()}

@@ -1,8 +1,10 @@
-"""Where a cluster's nodes have their addresses: ports of localhost, or each node in a network namespace of its own, so that the network between
-any two of them, or between one and the clients, can be cut or made lossy, both ways or one way.
+"""Assigns addresses to the nodes of a cluster, either on localhost or in one network namespace per node.
 
-Namespaces need root. They are nested in the test's own namespaces (`private_namespaces`), so the machine never sees
-their interfaces and mounts, and the kernel removes them when the test's processes have exited.
+With namespaces, a test can drop some or all packets between two nodes, or between a node and the clients, in
+either direction.
+
+Namespaces need root. They are nested in the test's own namespaces (`private_namespaces`), so the machine
+never sees their interfaces and mounts, and the kernel removes them when the test's processes have exited.
 """
 
 import collections
@@ -14,15 +16,16 @@ import pathlib
 from . import broker as brokers
 from .process import Failure, run
 
-Place = collections.namedtuple("Place", "host port controller_port prefix")  # prefix: the words in front of the command that runs there
+# The addresses of a node. `prefix` holds the arguments that run a command in the node's network namespace.
+Place = collections.namedtuple("Place", "host port controller_port prefix")
 
-CLIENTS = 254  # the clients and this process, among the numbers of the nodes
+CLIENTS = 254  # The pseudo node id of the clients and of this process.
 _NAMES = pathlib.Path("/run/netns")
 _CLONE_FS, _CLONE_NEWNS, _CLONE_NEWNET = 0x200, 0x20000, 0x40000000
 
 
 class Loopback:
-    """Ports of localhost, held from a node's making to the cluster's end."""
+    """Gives each node two ports on localhost, which stay reserved until close()."""
 
     def __init__(self):
         self._holders = []
@@ -73,8 +76,11 @@ def private_namespaces():
 
 
 class Namespaces:
-    """A bridge, with a namespace behind it for each node; the caller must be in private_namespaces(). A cut loses packets silently, as a broken switch
-    does: no connection is closed."""
+    """Gives each node a network namespace, and connects the namespaces with a bridge.
+
+    The caller must be inside private_namespaces(). Faults drop packets silently, as a broken switch does, so
+    they do not close any connection.
+    """
 
     _made = 0
 
@@ -110,22 +116,25 @@ class Namespaces:
         run([*self._within(target), "iptables", "-w", "-A", "INPUT", "-s", self._host(source), *match, "-j", "DROP"])
 
     def cut(self, source, target):
-        """Nothing that the source sends comes to the target any more."""
+        """Drops all packets from `source` to `target`. The other direction is not affected."""
         self._drop(source, target)
 
     def lose(self, source, target, share):
-        """So much of it doesn't come, 0 to 1."""
+        """Drops a random fraction `share` (0 to 1) of the packets from `source` to `target`."""
         self._drop(source, target, "-m", "statistic", "--mode", "random", "--probability", share)
 
     def mend(self, source, target):
-        """As if neither cut() nor lose() had been called for the two."""
+        """Undoes all calls of cut() and lose() for the direction from `source` to `target`."""
         rules = run([*self._within(target), "iptables", "-w", "-S", "INPUT"])[1].splitlines()
         for rule in rules:
             if f"-s {self._host(source)}/" in rule:
                 run([*self._within(target), "iptables", "-w", "-D", *rule.split()[1:]])
 
     def close(self):
-        """Only so that the next cluster finds less; whatever is left goes with the run."""
+        """Removes the namespaces and the bridge.
+
+        Ignores errors, because the kernel cleans up after the test run.
+        """
         for node_id in self._nodes:
             run(["ip", "netns", "del", self._name(node_id)], check=False)
         run(["ip", "link", "del", self._bridge], check=False)

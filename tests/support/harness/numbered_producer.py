@@ -1,4 +1,4 @@
-"""A client that writes numbers until it is asked for how many, so that what is read can be held against what was acknowledged."""
+"""Produces consecutive numbers, so that a test can compare the consumed records with the acknowledged ones."""
 
 import threading
 import time
@@ -6,13 +6,14 @@ import time
 from .process import Child
 from .scenario import check, equal
 
-_PERIOD_S = 0.02  # between two writes into its pipe
+_PERIOD_S = 0.02  # The interval between two writes to kcat's standard input.
 
 
 class NumberedProducer:
-    """kcat writes 0, 1, 2 …, idempotently, each acknowledged by all replicas in sync.
+    """Produces the numbers 0, 1, 2 and so on in the background, through kcat with idempotence and acks=all.
 
-    kcat is how it is called, before its options; `rate` is in records a second and may be changed at any moment; `record` makes a number's text.
+    `kcat` is the command that starts kcat, without options. `rate` is in records per second and may be
+    changed at any time. `record` converts a number to the text of its record.
     """
 
     def __init__(self, kcat, bootstrap, topic, log_path, *options, rate=100, record=str):
@@ -45,10 +46,14 @@ class NumberedProducer:
         self._child.kill()
 
     def end(self, timeout_s=180):
-        """How many were sent, and all acknowledged; a Failure if one wasn't. Connections that break on the way don't count."""
+        """Stops the producer and returns the number of records sent.
+
+        Raises Failure if any record was not acknowledged. A broken connection alone is not a failure.
+        """
         self._stop.set()
         self._thread.join()
         self._child.process.stdin.close()
         equal(0, self._child.finish(timeout_s), f"the producer's exit code\n{self._child.log_tail()}")
-        check("Delivery failed" not in self._child.log_path.read_text(), f"not all was acknowledged\n{self._child.log_tail()}")
+        check("Delivery failed" not in self._child.log_path.read_text(),
+              f"some records were not acknowledged\n{self._child.log_tail()}")
         return self.sent

@@ -1,8 +1,9 @@
-"""The pytest plugin that all scenario suites share.
+"""Extends pytest with the features that all scenario suites share.
 
-It selects tests by name, keeps the steps of a story together, provides the random seed, and prints the command
-that repeats each failed test. If a fixture of a failed test has a method `describe_failure()`, the plugin adds the
-text that it returns to the report. CONTRIBUTING.md explains how to write a scenario.
+The plugin selects tests by name, provides the random seed, and prints the command that repeats each failed
+test. It also keeps together the steps of a story, which is a class or module whose tests depend on the tests
+before them. If a fixture of a failed test has a method `describe_failure()`, the plugin adds the text that it
+returns to the report. CONTRIBUTING.md explains how to write a scenario.
 """
 
 import os
@@ -37,13 +38,13 @@ def pytest_report_header():
 
 @pytest.fixture(scope="session")
 def seed():
-    """The seed for everything that a test leaves to chance."""
+    """Returns the seed for all random choices of a test."""
     return int(os.environ[SEED_VARIABLE])
 
 
 @pytest.fixture(scope="session")
 def broker_kind(pytestconfig):
-    """The broker that --broker selects: "dohle" or "apache"."""
+    """Returns the broker that --broker selects, which is "dohle" or "apache"."""
     return pytestconfig.getoption("broker")
 
 

@@ -1,4 +1,4 @@
-"""Child processes that never outlive the test run."""
+"""Runs child processes, and ensures that none of them outlives the test run."""
 
 import ctypes
 import os
@@ -8,13 +8,14 @@ import subprocess
 import threading
 import time
 
-PATIENCE = float(os.environ.get("DOHLE_PATIENCE", "1"))  # waits are that many times as long: for a machine under load
+# The factor by which all timeouts are multiplied. Raise it on a loaded machine.
+PATIENCE = float(os.environ.get("DOHLE_PATIENCE", "1"))
 _PR_SET_PDEATHSIG = 1
 _libc = ctypes.CDLL(None, use_errno=True)
 
 
 class Failure(Exception):
-    """A scenario's expectation did not hold. The message is all that the reader gets."""
+    """Reports a failed expectation of a scenario. The message must be understandable on its own."""
 
 
 def die_with_parent():
@@ -22,7 +23,10 @@ def die_with_parent():
 
 
 def run(argv, timeout_s=120, stdin=None, env=None, cwd=None, check=True):
-    """Runs to the end; returns (exit code, stdout, stderr) as text. A non-zero code is a Failure unless check=False."""
+    """Runs a command to completion and returns (exit code, stdout, stderr).
+
+    Raises Failure on a timeout, and also on a non-zero exit code unless `check` is false.
+    """
     timeout_s *= PATIENCE
     process = subprocess.Popen(
         [str(a) for a in argv], stdin=subprocess.PIPE if stdin is not None else subprocess.DEVNULL,
@@ -48,13 +52,13 @@ def _tail(text, lines=25):
 
 
 class Child:
-    """A process that is talked with line by line: send(), expect(); its standard error goes to a file."""
+    """Starts a process and exchanges lines of text with it. Its standard error is appended to `log_path`."""
 
     def __init__(self, argv, log_path, env=None, cwd=None):
         self._log = open(log_path, "ab")
         self.log_path = log_path
         self.argv = [str(a) for a in argv]
-        self.lines = []  # all of standard output so far
+        self.lines = []  # All lines of standard output so far.
         self._queue = queue.Queue()
         self.process = subprocess.Popen(
             self.argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._log, text=True, bufsize=1, env=env,
@@ -74,7 +78,10 @@ class Child:
         self.process.stdin.flush()
 
     def next_line(self, timeout_s, meanwhile=lambda: None):
-        """The next line of standard output; None at its end. Failure when none comes in time. meanwhile() is called once a second."""
+        """Returns the next line of standard output, or None at the end of the output.
+
+        Raises Failure if no line arrives in time. Calls `meanwhile` once a second while it waits.
+        """
         timeout_s *= PATIENCE
         end = time.monotonic() + timeout_s
         while True:
@@ -90,11 +97,15 @@ class Child:
         return line
 
     def wait_for(self, predicate, what, timeout_s=30):
-        """Reads on until predicate(all lines so far) is true; returns its value."""
+        """Waits until predicate(self.lines) returns a true value, and returns that value.
+
+        Raises Failure if the output ends or the timeout expires first. `what` describes the awaited event.
+        """
         timeout_s *= PATIENCE
         end = time.monotonic() + timeout_s
         while True:
-            ended = not self._reader.is_alive()  # asked first: what is there then is all there will be
+            # Check this first. If the reader has already ended, the predicate sees the complete output.
+            ended = not self._reader.is_alive()
             value = predicate(self.lines)
             if value:
                 return value
@@ -105,7 +116,7 @@ class Child:
             time.sleep(0.02)
 
     def finish(self, timeout_s=60):
-        """Waits for the end, returns the exit code."""
+        """Waits for the process to exit and returns its exit code. On a timeout, kills it and raises Failure."""
         timeout_s *= PATIENCE
         try:
             code = self.process.wait(timeout_s)

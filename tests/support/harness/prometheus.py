@@ -1,10 +1,11 @@
-"""A real Prometheus (Debian package prometheus, which brings promtool too) that scrapes given targets.
+"""Runs a real Prometheus server that scrapes the given targets.
 
     with Prometheus(directory, [Target(address, {"namespace": "kafka"})]) as prometheus:
         prometheus.await_scrapes(2)
         rows = prometheus.query('sum by (topic) (rate(kafka_server_brokertopicmetrics_messagesin_total[10s]))')
 
-It listens on a port of its own, chosen at run time: a Prometheus that the machine runs on 9090 is left alone.
+The server and promtool come from the Debian package prometheus. The server listens on a port that is chosen
+at run time, so it does not conflict with a Prometheus that already runs on the machine.
 """
 
 import dataclasses
@@ -22,30 +23,33 @@ from .process import PATIENCE, Failure, die_with_parent, run
 from .scenario import eventually
 
 SCRAPE_INTERVAL_S = max(1, round(PATIENCE))
-_LINT = 3  # promtool's exit code when the format is right and the names don't please it
+_LINT = 3  # The exit code of promtool when the format is valid but the linter has complaints.
 
 
 @dataclasses.dataclass
 class Target:
-    """Something with /metrics. The labels are put on each of its series, as service discovery does it in a cluster."""
+    """Describes a metrics endpoint. Prometheus adds `labels` to each series, as service discovery would."""
 
-    address: str  # host:port
+    address: str  # The address as host:port.
     labels: dict = dataclasses.field(default_factory=dict)
     job: str = "dohle"
     path: str = "/metrics"
-    honor_labels: bool = False  # the labels that its series have already stay
+    honor_labels: bool = False  # If true, the labels of the scraped series take precedence over `labels`.
 
 
 @dataclasses.dataclass
 class Row:
-    """One element of an instant vector."""
+    """Holds one element of an instant vector."""
 
     labels: dict
     value: float
 
 
 def check_metrics(text):
-    """`promtool check metrics`: a Failure if `text` isn't Prometheus' format; returns what its linter says of the names."""
+    """Runs `promtool check metrics` and returns the linter's messages.
+
+    Raises Failure if the format is invalid.
+    """
     code, out, err = run([packages.command("promtool", "prometheus"), "check", "metrics"], stdin=text, check=False)
     if code not in (0, _LINT):
         raise Failure(f"promtool check metrics: exit code {code}\n{out}\n{err}")
@@ -53,17 +57,17 @@ def check_metrics(text):
 
 
 def check_rules(path):
-    """`promtool check rules`: a Failure if the file of alerting or recording rules isn't right."""
+    """Runs `promtool check rules`, and raises Failure if the file of alerting or recording rules is invalid."""
     run([packages.command("promtool", "prometheus"), "check", "rules", path])
 
 
 def test_rules(path):
-    """`promtool test rules`: a Failure if the rules don't do what the file of tests says."""
+    """Runs `promtool test rules`, and raises Failure if a test in the file fails."""
     run([packages.command("promtool", "prometheus"), "test", "rules", path.name], cwd=path.parent)
 
 
 class Prometheus:
-    """start(), query(), stop(); also as a context. Everything that it writes is below `directory`."""
+    """Controls a Prometheus process that writes only below `directory`. It can be used as a context manager."""
 
     def __init__(self, directory, targets, rule_files=()):
         self.directory = directory
@@ -80,7 +84,7 @@ class Prometheus:
         self.stop()
 
     def _write_config(self):
-        """Its configuration is YAML, which JSON is too."""
+        """Writes the configuration as JSON, which is valid YAML, and returns its path."""
         jobs = []
         for i, target in enumerate(self.targets):
             static = {"targets": [target.address], "labels": {**target.labels, "job": target.job}}
@@ -118,7 +122,7 @@ class Prometheus:
             return False
 
     def get(self, path, **parameters):
-        """The `data` of an answer of its HTTP API, /api/v1/<path>; what it refuses is a Failure."""
+        """Requests /api/v1/<path> and returns the `data` of the response. Raises Failure on an HTTP error."""
         url = f"http://127.0.0.1:{self.port}/api/v1/{path}?{urllib.parse.urlencode(parameters)}"
         try:
             with urllib.request.urlopen(url, timeout=20) as response:
@@ -127,16 +131,20 @@ class Prometheus:
             raise Failure(f"{path} {parameters}: {error.read().decode(errors='replace')}") from None
 
     def query(self, expression):
-        """An instant query: the rows of its vector, or one row without labels for a scalar."""
+        """Runs an instant query and returns its rows. A scalar result becomes one row without labels."""
         data = self.get("query", query=expression)
         if data["resultType"] == "scalar":
             return [Row({}, float(data["result"][1]))]
         return [Row(row["metric"], float(row["value"][1])) for row in data["result"]]
 
     def await_scrapes(self, count, timeout_s=60):
-        """Returns once every target has been scraped `count` times from now on, the last time without an error."""
+        """Waits until every target has been scraped `count` more times.
+
+        Raises Failure if a last scrape failed.
+        """
         begin = time.time()
-        eventually(lambda: all(self._scrapes(t, begin) >= count for t in self.targets), f"{count} scrapes of each target", timeout_s)
+        eventually(lambda: all(self._scrapes(t, begin) >= count for t in self.targets),
+                   f"each target is scraped {count} times", timeout_s)
         for target in self.get("targets", state="active")["activeTargets"]:
             if target["health"] != "up":
                 raise Failure(f"{target['scrapeUrl']}: {target['lastError']}")

@@ -1,4 +1,8 @@
-"""The assertions of the scenarios, and polling for a condition."""
+"""Provides the assertions of the scenarios. All of them raise Failure.
+
+The message of check() is printed alone, so it describes the failure. For equal() and contains(), `what` names
+the value that is compared. For eventually(), `what` states the awaited condition.
+"""
 
 import time
 
@@ -26,7 +30,11 @@ def contains(text, part, what):
 
 
 def eventually(condition, what, timeout_s=60, interval_s=0.1):
-    """Polls until condition() is true (returned) or the time is over (Failure with its last value or exception)."""
+    """Polls until condition() returns a true value, and returns that value.
+
+    A Failure that condition() raises counts as false. On a timeout, the function raises a Failure that shows
+    the last result.
+    """
     timeout_s *= PATIENCE
     end = time.monotonic() + timeout_s
     last = None

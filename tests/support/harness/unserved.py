@@ -1,11 +1,12 @@
-"""What Apache Kafka announces and this broker doesn't, with the reasons: the tests are held to exactly this."""
+"""Lists the APIs that Apache Kafka advertises and Dohle does not. The tests allow only these differences."""
 
 TRANSACTIONS = "transactions aren't served"
 MODERN_GROUPS = "the consumer protocol of KIP-848 isn't served"
 SHARE = "share groups (KIP-932) aren't served"
 STREAMS = "streams groups (KIP-1071) aren't served"
 
-# APIs that Apache announces on its broker listener and this broker doesn't: (key, name) -> why. A request closes the connection.
+# Maps the (key, name) of each API that only Apache Kafka advertises on its broker listener to the reason.
+# Dohle closes the connection when it receives such a request.
 NOT_ANNOUNCED = {
     (24, "AddPartitionsToTxn"): TRANSACTIONS,
     (25, "AddOffsetsToTxn"): TRANSACTIONS,

@@ -1,7 +1,8 @@
-"""Kafka's protocol from its schemas: any message in any version, to bytes and back.
+"""Encodes and decodes any version of any Kafka message, according to Apache Kafka's schemas.
 
-The schemas are those in the jar of kafka-clients (common/message/*.json), so nothing here depends on the code under test.
-Values are plain Python: dict for a struct (missing fields take their defaults), list, str, bytes, int, float, bool, None, uuid as hex text.
+The schemas come from the kafka-clients jar (common/message/*.json), so this module does not depend on the
+code under test. Messages are plain Python values. A struct is a dict whose missing fields take their
+defaults, an array is a list, and a UUID is a hexadecimal string.
 """
 
 import json
@@ -17,11 +18,11 @@ _FIXED = {"int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i", "uint32": 
 
 
 class Malformed(Exception):
-    """Bytes that the schema can't explain."""
+    """Reports bytes that do not match the schema."""
 
 
 class EncodedArray:
-    """The value of an array field whose `count` elements are already encoded in `data`."""
+    """Holds the value of an array field whose `count` elements are already encoded in `data`."""
 
     def __init__(self, count, data):
         self.count, self.data = count, data
@@ -64,7 +65,7 @@ def zigzag(n):
 
 
 def _range(text):
-    """The predicate of "3+", "0-4", "7", "none"."""
+    """Returns a predicate that tests whether a version is in a range such as "3+", "0-4", "7" or "none"."""
     if text in (None, "none"):
         return lambda version: False
     low, _, high = text.partition("-")
@@ -92,7 +93,10 @@ class Field:
 
     @property
     def struct(self):
-        """Looked up late: common structs may be declared in any order."""
+        """Returns the field's Struct, or None.
+
+        The lookup is lazy, because common structs can be in any order.
+        """
         return self._own or self._structs.get(self.element)
 
     def default(self):
@@ -231,7 +235,7 @@ class Message:
 
 
 class Protocol:
-    """Every request and response, by the name of its API ("Produce")."""
+    """Holds the schemas of all requests and responses, indexed by API name, such as "Produce"."""
 
     def __init__(self):
         jar = packages.java_clients(packages.KAFKA_VERSION) / f"kafka-clients-{packages.KAFKA_VERSION}.jar"
@@ -249,7 +253,7 @@ class Protocol:
         return self.requests[api].versions
 
     def request(self, api, version, body, correlation_id=1, client_id="wire"):
-        """The bytes of a request, without their length."""
+        """Returns the encoded request with its header, but without the length prefix."""
         message = self.requests[api]
         header = struct.pack(">hhi", message.key, version, correlation_id)
         header += struct.pack(">h", len(client_id)) + client_id.encode()
@@ -258,7 +262,10 @@ class Protocol:
         return header + message.struct.write(body, version)
 
     def response(self, api, version, data):
-        """(correlation id, value) of a response's bytes; Malformed when bytes are left or missing."""
+        """Decodes a response and returns (correlation id, value).
+
+        Raises Malformed if bytes are missing or extra.
+        """
         message = self.responses[api]
         reader = Reader(data)
         correlation_id = reader.fixed(">i")
@@ -273,7 +280,7 @@ class Protocol:
 
 
 class Connection:
-    """One connection to a broker."""
+    """Sends and receives length-prefixed messages on one connection to a broker."""
 
     def __init__(self, port, timeout_s=15, host="localhost"):
         self._socket = socket.create_connection((host, port), timeout=timeout_s)
@@ -288,7 +295,10 @@ class Connection:
         self._socket.sendall(data)
 
     def receive(self):
-        """The next response's bytes; None when the broker closed; TimeoutError when it is silent."""
+        """Returns the bytes of the next response, or None if the broker closed the connection.
+
+        Raises TimeoutError if no response arrives in time.
+        """
         header = self._exactly(4)
         return None if header is None else self._exactly(struct.unpack(">i", header)[0])
 
@@ -334,7 +344,7 @@ def record(offset_delta, key, value, timestamp_delta=0, headers=()):
 
 def batch(records, timestamp, attributes=0, producer_id=-1, producer_epoch=-1, base_sequence=-1, base_offset=0, magic=2, crc=None,
           count=None, last_offset_delta=None, leader_epoch=-1):
-    """A record batch; every field can be made wrong."""
+    """Returns an encoded record batch. The arguments allow a test to put invalid values into the header."""
     payload = records if isinstance(records, bytes) else b"".join(records)
     count = count if count is not None else len(records)
     last = last_offset_delta if last_offset_delta is not None else count - 1
