@@ -1,4 +1,6 @@
-"""Layers and style: the rules of tests/tidy/rules, as functions from sources to findings. Standard library only."""
+"""Implements the rules in tests/tidy/rules as functions from sources to findings, with only the standard
+library.
+"""
 
 import configparser
 import functools
@@ -11,7 +13,7 @@ CODE = (".h", ".cc")
 
 
 class Finding:
-    """One place where a rule is broken."""
+    """Describes one violation of a rule."""
 
     def __init__(self, rule, path, line, message):
         self.rule, self.path, self.line, self.message = rule, path, line, message
@@ -21,7 +23,7 @@ class Finding:
 
 
 def tracked_files(root):
-    """Path -> text of what git tracks or would track; binary files are left out."""
+    """Returns {path: text} for all text files that git tracks or does not ignore."""
     names = subprocess.run(
         ["git", "-C", root, "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
         check=True, capture_output=True).stdout.decode().split("\0")
@@ -63,7 +65,7 @@ _TOKENS = re.compile(
 
 @functools.lru_cache(maxsize=None)
 def strip_cc(text):
-    """Comments and literals blanked, line breaks kept. Quotes of #include lines stay."""
+    """Returns the text without comments and literals. Keeps the line breaks and the paths of #include lines."""
     def blank(match):
         token = match.group(0)
         start = text.rfind("\n", 0, match.start()) + 1
@@ -80,10 +82,10 @@ def strip_comments(path, text):
     return re.sub(r"(?m)^(\s*)#(?!!).*$", r"\1", text)
 
 
-# --- who may include whom ---------------------------------------------------------------------------------------------
+# --- Includes ---------------------------------------------------------------------------------------------------------
 
 def load_layers(lines):
-    """Folder -> set of every folder that it may include, itself too."""
+    """Returns a dictionary from each directory to all directories that it may include, including itself."""
     direct = {}
     for line in lines:
         folder, _, allowed = line.partition("->")
@@ -115,7 +117,7 @@ _INCLUDE = re.compile(r'^\s*#\s*include\s+(?:"([^"]+)"|<([^>]+)>)', re.M)
 
 
 def includes(text):
-    """(line, header, is ours) of each #include."""
+    """Yields (line number, header, whether it is in quotes) for each #include."""
     stripped = strip_cc(text)
     for match in _INCLUDE.finditer(stripped):
         line = stripped.count("\n", 0, match.start(1) if match.group(1) else match.start(2)) + 1
@@ -175,7 +177,7 @@ def check_third_party(texts, lines=None):
                 yield Finding("third party", path, line, f"{header} belongs to {' '.join(homes[0])}")
 
 
-# --- words ------------------------------------------------------------------------------------------------------------
+# --- Forbidden patterns -----------------------------------------------------------------------------------------------
 
 def load_patterns(path=RULES / "patterns.ini"):
     config = configparser.ConfigParser(interpolation=None)
@@ -219,7 +221,7 @@ def check_headers(texts):
             yield Finding("headers", path, 1, "has no #pragma once")
 
 
-# --- sizes ------------------------------------------------------------------------------------------------------------
+# --- Sizes ------------------------------------------------------------------------------------------------------------
 
 _NOT_A_FUNCTION = re.compile(
     r"^\s*(?:else\b|if\b|for\b|while\b|switch\b|do\b|try\b|catch\b|namespace\b|extern\b|enum\b|case\b|default\b|"
@@ -227,7 +229,7 @@ _NOT_A_FUNCTION = re.compile(
 
 
 def functions(text):
-    """(first line, name, length in lines) of each function body that isn't inside another."""
+    """Yields (first line, name, length in lines) for each function that is not nested in another one."""
     text = re.sub(r"(?m)^\s*#(?:[^\n]*\\\n)*[^\n]*", lambda m: "\n" * m.group(0).count("\n"), strip_cc(text))
     depth_of_function = None
     depth, chunk_start = 0, 0
@@ -253,7 +255,8 @@ def functions(text):
         elif c == "}":
             depth -= 1
             if depth_of_function == depth:
-                # A member initializer in braces is followed by its constructor's body: the same function goes on.
+                # These braces can be a member initializer, in which case the constructor's body still
+                # follows.
                 after = text[at + 1:at + 200].lstrip()
                 if not (after[:1] in (",", "{") and re.search(r":[^:]*\w\s*$", text[:opened_at])):
                     yield start_line, name, text.count("\n", 0, at) + 2 - start_line
@@ -265,7 +268,7 @@ def functions(text):
 
 
 def check_sizes(texts, lines=None):
-    """Findings, and remarks that don't fail."""
+    """Returns (findings, remarks). Remarks do not fail the check."""
     limits, excepted = {}, set()
     for line in lines or rule_lines("sizes.txt"):
         words = line.split()
@@ -292,7 +295,7 @@ def check_sizes(texts, lines=None):
 
 
 def check_all(texts):
-    """(findings, remarks) of every rule."""
+    """Applies all rules and returns (findings, remarks)."""
     findings = []
     for check in (check_layers, check_cycles, check_third_party, check_patterns, check_headers):
         findings += check(texts)

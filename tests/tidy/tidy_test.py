@@ -1,4 +1,4 @@
-"""Each rule finds what breaks it, and lets alone what doesn't."""
+"""Tests that each rule reports violations and accepts correct code."""
 
 import unittest
 
