@@ -1,1 +1,1 @@
-"""Scenarios for `dohle-operator --local` with real brokers and clients. docs/testing.md describes them."""
+"""Tests `dohle-operator --local` with real brokers and clients. docs/testing.md describes the scenarios."""

@@ -1,4 +1,4 @@
-"""Real clients that several scenarios use."""
+"""Starts and checks the real Kafka clients that several scenarios use."""
 
 import collections
 import contextlib
@@ -40,7 +40,7 @@ def finish_stream(world, stream, topic_name, partitions):
     stream.drain(LONG)
 
     def complete_logs():
-        # A new leader shows the last records only after its followers have fetched from it.
+        # A new leader exposes the last records only after its followers have fetched from it.
         found = _logs(world, topic_name, partitions)
         hidden = [ack for ack in stream.acks() if not found[ack.partition] or ack.offset > found[ack.partition][-1][0]]
         equal([], hidden, "acknowledged records beyond the end of their partition")
@@ -55,7 +55,7 @@ def finish_stream(world, stream, topic_name, partitions):
 
 
 class Producer(NumberedProducer):
-    """A NumberedProducer for a World. The constructor returns when the first records have arrived."""
+    """Runs a NumberedProducer against a World. The constructor waits for the first records to arrive."""
 
     def __init__(self, world, name):
         # With -E, kcat keeps running when it loses its only connection for a moment.
@@ -63,7 +63,7 @@ class Producer(NumberedProducer):
                          "-E", "-X", "message.timeout.ms=180000")
         world.cleanup.callback(self.kill)
         # The consumer reads a fixed number of records, because the topic keeps growing. Its broker may not know the topic yet.
-        eventually(lambda: world.kcat("-C", "-t", name, "-o", "beginning", "-c", "11", "-q"), "the first records", LONG)
+        eventually(lambda: world.kcat("-C", "-t", name, "-o", "beginning", "-c", "11", "-q"), "the first records arrive", LONG)
 
 
 def run_admin(world, *arguments):
@@ -73,7 +73,7 @@ def run_admin(world, *arguments):
 
 
 class BootstrapNode:
-    """The bootstrap address of a World in the form of a node of ClusterState. Any broker can answer there."""
+    """Lets ClusterState use the bootstrap address of a World as a node. Any broker can respond there."""
 
     node_id = -1
 
@@ -91,10 +91,11 @@ def cluster_state(world):
 
 
 def await_topic_on_all_brokers(world, name, partitions):
-    """Waits until every broker knows that many partitions of the topic.
+    """Waits until every broker reports the given number of partitions for the topic.
 
-    A broker can learn of a change later than the operator. If a consumer with default settings asks such a broker, it
-    may not ask again for five minutes."""
+    A broker can learn of a change later than the operator. If a consumer with default settings gets metadata
+    from such a broker, it may not refresh the metadata for five minutes.
+    """
     def known():
         with contextlib.closing(cluster_state(world)) as state:
             brokers = [_Broker(b["nodeId"], b["host"], b["port"]) for b in state.metadata([name])["brokers"]]

@@ -1,8 +1,8 @@
-"""The fixtures of the local operator's scenarios.
+"""Defines the fixtures of the local operator's scenarios.
 
-A test gets a World of its own from `world`. A module whose tests share a cluster overrides `world` with a fixture of
-module scope that starts the cluster in `module_world`. Long independent tests are in classes of their own, because
-pytest-xdist runs all plain functions of a module in one worker.
+A test gets its own World from `world`. A module whose tests share a cluster overrides `world` with a
+module-scoped fixture that starts the cluster in `module_world`. Each long independent test has its own class,
+because pytest-xdist runs all plain functions of a module in one worker.
 """
 
 import contextlib
@@ -15,19 +15,19 @@ from local.world import World
 
 @pytest.fixture
 def world(tmp_path):
-    """An empty World for one test. Its operator is not started yet."""
+    """Yields an empty World for one test. Its operator is not started yet."""
     with contextlib.closing(World(tmp_path)) as created:
         yield created
 
 
 @pytest.fixture(scope="module")
 def module_world(request, tmp_path_factory):
-    """An empty World for all tests of a module. Its operator is not started yet."""
+    """Yields an empty World for all tests of a module. Its operator is not started yet."""
     with contextlib.closing(World(tmp_path_factory.mktemp(request.path.stem))) as created:
         yield created
 
 
 @pytest.fixture
 def rng(request, seed):
-    """A random generator that depends only on the seed and on the name of the test."""
+    """Returns a random generator that depends only on the seed and on the name of the test."""
     return random.Random(f"{seed} {request.node.name}")

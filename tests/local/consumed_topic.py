@@ -1,4 +1,4 @@
-"""A topic with consumer groups that use default settings, for the scenarios that add partitions."""
+"""Provides a topic whose consumer groups use default settings, for the scenarios that add partitions."""
 
 import collections
 import itertools
@@ -14,12 +14,12 @@ JAVA_OPTIONS = ["-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 
 
 class ConsumedTopic:
-    """A topic with its consumer groups. It remembers which records were produced and which each group has read."""
+    """Runs consumer groups on a topic, and tracks which records were produced and which each group has read."""
 
     def __init__(self, world, name, bootstrap=None):
         self.world, self.name, self.bootstrap = world, name, bootstrap or world.bootstrap
         self.produced = set()
-        self._members = collections.defaultdict(list)  # These are all consumers of each group, including stopped ones.
+        self._members = collections.defaultdict(list)  # All consumers of each group, including the stopped ones.
 
     def close(self):
         for consumer in itertools.chain(*self._members.values()):
@@ -41,7 +41,7 @@ class ConsumedTopic:
         equal(0, consumer.finish(), f"the exit code of the consumer of group {group}")
 
     def await_positions(self, group, partitions):
-        """Waits until the newest member has reached the end of that many partitions."""
+        """Waits until the newest member has reached the end of the first `partitions` partitions."""
         ends = {f"end of partition {p}" for p in range(partitions)}
         self._members[group][-1].wait_for(lambda lines: ends <= set(lines), f"group {group} reaches the end of {partitions} partitions", LONG)
 

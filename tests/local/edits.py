@@ -14,7 +14,7 @@ def start_editable(world, *topics, **base_spec):
 
 
 def edit_cluster(world, annotations=None, **spec):
-    """Writes the Cluster with the world's base spec and these fields, and waits until the operator has read it."""
+    """Writes the Cluster with the base spec and these fields, and waits until the operator has read it."""
     cluster = world.cluster(**{**world.base_spec, **spec})
     world.edits += 1
     cluster["metadata"]["annotations"] = {"example.com/edit": str(world.edits), **(annotations or {})}

@@ -1,4 +1,4 @@
-"""Changes and observations of the Cluster `main` that several scenarios use."""
+"""Provides the operations on the Cluster `main` that several scenarios use."""
 
 import json
 import os

@@ -1,4 +1,7 @@
-"""Topics and Clusters scale with the load of real clients. No record is lost, and the status explains a refusal to scale."""
+"""Tests that Topics and Clusters scale with the load of real clients.
+
+No record may be lost, and the status must explain a refusal to scale.
+"""
 
 import re
 import time
@@ -13,10 +16,10 @@ from local.clients import CLIENTS, finish_stream, start_stream
 from local.operations import await_scaled
 from local.world import LONG, topic
 
-SIZE = 1000  # bytes of a record, with its number
-TARGET = "200k"  # bytes a second of a partition
-CALM, BURST = 100, 2400  # records a second; the burst asks for 12 partitions
-REFRESH_MS = 1000  # how old a producer's metadata may get; 5 minutes by default
+SIZE = 1000  # The size of a record in bytes, including its number.
+TARGET = "200k"  # The target throughput of a partition in bytes per second.
+CALM, BURST = 100, 2400  # The rates in records per second. The burst needs 12 partitions.
+REFRESH_MS = 1000  # The producer's metadata refresh interval, which is 5 minutes by default.
 
 
 @pytest.fixture(scope="module")
@@ -43,14 +46,16 @@ def new_partitions_used(world, name):
 
 
 def test_autoscaling_strict(shared_world):
-    """A topic with records and a strict key order does not grow, and its status reports the partitions that the load needs."""
+    """A non-empty topic with a strict key order does not grow, and its status reports the partitions it
+    needs.
+    """
     world = shared_world
     load = _load(world, "ordered", BURST)
     try:
         contains(world.event("ordered", "PartitionsNotGrown"), "keyOrder is Strict", "the event")
         held = world.until("Topic", "ordered", lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "KeyOrderStrict", "held up")
         check(held["status"]["autoscaling"]["wanted"] > 4, held["status"])
-        equal(4, world.partitions("ordered"), "partitions")
+        equal(4, world.partitions("ordered"), "the number of partitions")
     finally:
         load.end()
 
@@ -61,7 +66,7 @@ def test_autoscaling_burst(shared_world):
     load = _load(world, "bursting", CALM)
     try:
         world.until("Topic", "bursting", lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "WithinTargets", "it is looked at")
-        equal(4, world.partitions("bursting"), "partitions before the burst")
+        equal(4, world.partitions("bursting"), "the number of partitions before the burst")
         load.rate = BURST
         began = time.monotonic()
         note = world.event("bursting", "PartitionsGrown")
@@ -77,15 +82,15 @@ def test_autoscaling_burst(shared_world):
     finally:
         sent = load.end()
     numbers = sorted(int(line[:8]) for line in world.consume("bursting"))
-    equal(sent, len(numbers), "records")
-    equal(list(range(sent)), numbers, "each record once")
+    equal(sent, len(numbers), "the number of records")
+    equal(list(range(sent)), numbers, "the sorted record numbers")
     partitions = world.partitions("bursting")
-    check(6 <= partitions <= 16, f"{partitions} partitions")
-    # The operator starts again and finds more partitions than spec.partitions: that is as it should be.
+    check(6 <= partitions <= 16, f"the topic has {partitions} partitions instead of 6 to 16")
+    # After a restart, the operator must accept that the topic has more partitions than spec.partitions.
     world.stop()
     world.start_again()
     ready = world.ready("Topic", "bursting", LONG)
-    equal(partitions, ready["status"]["partitions"], "partitions after a restart of the operator")
+    equal(partitions, ready["status"]["partitions"], "the number of partitions after a restart of the operator")
 
 
 class TestLag:
@@ -105,7 +110,7 @@ class TestLag:
                 return (thing["status"].get("autoscaling") or {}).get("reason") == "FewerConsumersThanPartitions"
             message = world.until("Topic", "lagging", held, "more partitions would not help", LONG)["status"]["autoscaling"]["message"]
             contains(message, "It has 2 consumers for 4 partitions, so more partitions would not help", "the status")
-            equal(4, world.partitions("lagging"), "partitions")
+            equal(4, world.partitions("lagging"), "the number of partitions")
         finally:
             load.end()
             readers.process.stdin.close()
@@ -114,7 +119,10 @@ class TestLag:
 
 class TestBrokers:
     def test_autoscaling_brokers(self, world):
-        """A Cluster gains a fourth broker under load and loses it afterwards. Events explain both steps, and clients see no error."""
+        """A Cluster gains a fourth broker under load and loses it afterwards.
+
+        Events explain both steps, and clients see no error.
+        """
         autoscaling = {"minBrokers": 3, "maxBrokers": 4, "targetBytesPerSecondPerBroker": "100k", "scaleOutStabilizationSeconds": 10,
                        "scaleInStabilizationSeconds": 15, "cooldownSeconds": 10}
         world.up(topic("loaded", partitions=6), topic("kept", partitions=6, replicas=2), brokers=3, autoscaling=autoscaling)
@@ -130,5 +138,5 @@ class TestBrokers:
             sent = load.end()
         contains(world.event("main", "ScaledIn", LONG), "From 4 to 3 brokers", "the event")
         await_scaled(world, [0, 1, 2])
-        equal(sent, len(world.consume("loaded")), "records")
+        equal(sent, len(world.consume("loaded")), "the number of records")
         finish_stream(world, stream, "kept", 6)

@@ -1,4 +1,4 @@
-"""Scaling out gives high availability, and the Cluster's status and events describe the operation truthfully."""
+"""Tests that scaling out gives high availability, and that the status and the events describe it correctly."""
 
 import re
 
@@ -12,7 +12,7 @@ from local.world import LONG, condition, topic
 
 OFFSETS = "__consumer_offsets"
 GROUPS = [f"readers-{number}" for number in range(4)]
-MOST_EVENTS = 8  # This is the limit for one scaling operation.
+MOST_EVENTS = 8  # The maximum number of events for one scaling operation.
 
 pytestmark = pytest.mark.story
 
@@ -28,7 +28,8 @@ def _at_risk(world, names):
         return [t["name"] for t in cluster["status"].get("faultTolerance", {}).get("topics", [])] == names
     cluster = world.until("Cluster", "main", reported, f"the topics at risk are {names}", LONG)
     equal("False" if names else "True", condition(cluster, "FaultTolerant")["status"], "the condition FaultTolerant")
-    eventually(lambda: world.metric("dohle_cluster_topics_at_risk", dohle_cluster="main") == len(names), "the metric agrees")
+    eventually(lambda: world.metric("dohle_cluster_topics_at_risk", dohle_cluster="main") == len(names),
+               "the metric reports the same number of topics at risk")
     return cluster
 
 
@@ -56,7 +57,7 @@ def _scale_healthily(world, brokers, **spec):
 def test_availability_one_broker_is_at_risk(world):
     world.produce("orders", range(10))
     for group in GROUPS:
-        equal(10, len(run_admin(world, "consume", "orders", group, "10")), "records before scaling")
+        equal(10, len(run_admin(world, "consume", "orders", group, "10")), "the number of records before scaling")
     _at_risk(world, [OFFSETS, "orders"])
 
 
@@ -121,7 +122,7 @@ def test_availability_scale_in_lowers_internal_topics(world):
 
 
 def test_availability_waking_with_more_brokers_raises_the_minimum(world):
-    """No broker runs with the settings of the smaller cluster, so the operator must go by the stored value."""
+    """No broker runs with the settings of the smaller cluster, so the operator must use the stored value."""
     scale(world, 1, hibernated=True)
     world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Hibernated", "Hibernated", LONG)
     scale(world, 3)

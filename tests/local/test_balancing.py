@@ -1,4 +1,7 @@
-"""With `balance.mode: Approve`, a plan waits until it is approved by its id, as `kubectl dohle approve` does."""
+"""Tests that with `balance.mode: Approve` a plan waits until an annotation approves it by its id.
+
+`kubectl dohle approve` sets the same annotation.
+"""
 
 from harness.scenario import equal, eventually
 from local.clients import finish_stream, start_stream
@@ -31,12 +34,12 @@ def test_balancing_approval(world):
     _write(world, 4)
     await_scaled(world, [0, 1, 2, 3])
     plan = _asks(world)
-    # What is asked for beside it tells that this has been looked at.
+    # The accompanying config change shows when the operator has processed the approval of the wrong id.
     _write(world, 4, approved="another", config={"log.retention.ms": "7200000"})
     world.until("Cluster", "main", lambda c: "log.retention.ms" in c["spec"].get("config", {}), "the file is read", LONG)
     await_scaled(world, [0, 1, 2, 3])
-    equal(plan, _asks(world), "the plan")
-    equal([[0, 1, 2]] * PARTITIONS, replicas_of(world, "weighed"), "replicas before the approval")
+    equal(plan, _asks(world), "the id of the waiting plan")
+    equal([[0, 1, 2]] * PARTITIONS, replicas_of(world, "weighed"), "the replicas before the approval")
     _write(world, 4, approved=plan, config={"log.retention.ms": "7200000"})
     world.said(f"ReassignPartitions .*plan {plan} is approved", LONG)
     world.until("Cluster", "main", lambda c: c["status"].get("balance", {}).get("finished") == plan, "the plan is finished", LONG)
@@ -44,5 +47,5 @@ def test_balancing_approval(world):
     def moved():
         replicas = replicas_of(world, "weighed")
         return all(len(p) == 3 for p in replicas) and any(3 in p for p in replicas)
-    eventually(moved, "the new broker has its share, and nothing moves any more", LONG)
+    eventually(moved, "the new broker has replicas and all reassignments are complete", LONG)
     finish_stream(world, stream, "weighed", PARTITIONS)

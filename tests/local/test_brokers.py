@@ -1,4 +1,4 @@
-"""The only broker of a Cluster is killed, or it hangs for a while."""
+"""Tests a Cluster whose only broker is killed or hangs for a while."""
 
 import signal
 
@@ -19,14 +19,14 @@ def test_broker_killed(world):
     """After SIGKILL, the broker is restarted and has every record that it acknowledged."""
     world.produce("ledger", range(500))
     old = world.signal_broker(signal.SIGKILL)
-    new = eventually(lambda: world.broker_pid() not in (None, old) and world.broker_pid(), "another process")
+    new = eventually(lambda: world.broker_pid() not in (None, old) and world.broker_pid(), "a new broker process runs")
     world.said("ended with signal 9")
     world.answering()
     world.ready("Cluster", "main")
-    equal(500, len(world.consume("ledger")), "records after the kill")
+    equal(500, len(world.consume("ledger")), "the number of records after the kill")
     world.produce("ledger", range(500, 600))
     world.await_records("ledger", range(600))
-    equal(new, world.broker_pid(), "the broker's process")
+    equal(new, world.broker_pid(), "the broker's process id")
 
 
 def test_broker_silent(world):
@@ -39,5 +39,5 @@ def test_broker_silent(world):
         world.signal_broker(signal.SIGCONT)
     world.ready("Cluster", "main")
     world.ready("Topic", "ledger")
-    equal(600, len(world.consume("ledger")), "records")
-    equal("BrokerUnreachable", world.broker_told, f"the reason (process {pid})")
+    equal(600, len(world.consume("ledger")), "the number of records")
+    equal("BrokerUnreachable", world.broker_told, f"the reason of the Ready condition while process {pid} was suspended")

@@ -1,6 +1,7 @@
-"""Checks how the operator reads a Cluster's manifest: unquoted YAML values, unknown keys and omitted fields.
+"""Tests how the operator reads a Cluster's manifest: unquoted YAML values, unknown keys and omitted fields.
 
-The scenarios share one cluster of three brokers. None of the edits may restart a broker."""
+The scenarios share one cluster of three brokers. None of the edits may restart a broker.
+"""
 
 import pytest
 
@@ -84,10 +85,10 @@ def test_spec_unquoted_values(world):
     spec = _apply(world)["spec"]
     equal((False, 1, 443), (spec["balance"]["mode"], spec["roll"]["maxUnavailable"], spec["listeners"][1]["advertisedPort"]),
           "the stored values")
-    equal(before, _identities(world), "brokers and claims")
+    equal(before, _identities(world), "the broker processes and the claims")
     equal(0.1, float(_config(world, BROKER, "")["log.cleaner.min.cleanable.ratio"]), "the brokers' ratio")
     code, _, _ = world.kcat("-P", "-t", "missing", "-X", "message.timeout.ms=1000", stdin="x\n", check=False)
-    check(code != 0 and world.partitions("missing") == 0, "a topic was created although that is disabled")
+    check(code != 0 and world.partitions("missing") == 0, "a topic was created although auto.create.topics.enable is false")
 
     _write_topic(world, "plain", "preallocate: false, min.cleanable.dirty.ratio: 0.2, segment.ms: 6.048e8")
     world.ready("Topic", "plain")
@@ -106,7 +107,7 @@ def test_spec_unknown_keys(world):
     world.said("Did you mean log.retention.hours")
     equal({}, condition(_apply(world), "UnknownConfig"), "the condition after the keys were removed")
     equal([None], [event.get("series") for event in _warnings(world, "UnknownConfigKey")], "repetitions of the event")
-    equal(before, _identities(world), "brokers and claims")
+    equal(before, _identities(world), "the broker processes and the claims")
 
     _write_topic(world, "misspelt", "retention.mz: 1000")
     contains(world.not_ready("misspelt", "KafkaError"), "Did you mean retention.ms?", "the Topic's condition")
@@ -149,7 +150,7 @@ def test_spec_omitted_fields(world):
 
 
 def test_spec_created_again(world):
-    """A Cluster without `brokers` and `storage` takes both from the claims that its predecessor left behind."""
+    """A Cluster without `brokers` and `storage` takes both from the claims of the deleted Cluster."""
     claims = _identities(world)[1]
     world.delete("cluster.yaml")
     world.gone("Cluster", "main", LONG)

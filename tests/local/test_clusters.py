@@ -1,4 +1,4 @@
-"""A Cluster is changed, deleted and created again."""
+"""Tests a Cluster that is changed, deleted and recreated."""
 
 import pytest
 
@@ -18,12 +18,12 @@ def test_cluster_config_restarts_once(world):
     world.produce("deeds", range(50))
     old = world.broker_pid()
     world.write("cluster.yaml", world.cluster(config={"queued.max.requests": "400"}))
-    new = eventually(lambda: world.broker_pid() not in (None, old) and world.broker_pid(), "another process")
+    new = eventually(lambda: world.broker_pid() not in (None, old) and world.broker_pid(), "a new broker process runs")
     world.ready("Cluster", "main")
     world.ready("Topic", "deeds")
-    equal(50, len(world.consume("deeds")), "records after the restart")
+    equal(50, len(world.consume("deeds")), "the number of records after the restart")
     uid = world.get("Pod", "main-broker-0")["metadata"]["uid"]
-    # Another change, of a topic, goes through the whole loop again: the broker stays.
+    # A change to a topic triggers another reconciliation, which must not restart the broker again.
     world.write("topics.yaml", topic("deeds", partitions=3))
     world.until("Topic", "deeds", lambda t: t["status"].get("partitions") == 3, "3 partitions")
     equal((new, uid), (world.broker_pid(), world.get("Pod", "main-broker-0")["metadata"]["uid"]), "the broker's process and Pod")
@@ -37,7 +37,7 @@ def test_cluster_paused(world):
 
 
 def test_cluster_deleted_with_retain(world):
-    """A Cluster that is created again has its former id and data."""
+    """A Cluster that is recreated has its former id and data."""
     first = world.ready("Cluster", "main")["status"]["clusterId"]
     world.delete("cluster.yaml")
     world.gone("Cluster", "main")
@@ -47,38 +47,38 @@ def test_cluster_deleted_with_retain(world):
     check(world.get("PersistentVolumeClaim", "data-main-0"), "the claim was deleted")
     world.not_ready("deeds", "ClusterNotFound")
     world.write("cluster.yaml", world.cluster())
-    equal(first, world.ready("Cluster", "main")["status"]["clusterId"], "id of the cluster that came back")
+    equal(first, world.ready("Cluster", "main")["status"]["clusterId"], "the id of the recreated cluster")
     world.ready("Topic", "deeds")
-    equal(50, len(world.consume("deeds")), "records that came back")
+    equal(50, len(world.consume("deeds")), "the number of records in the recreated cluster")
 
 
 def test_cluster_deleted_with_delete(world):
     _policy(world, "Delete")
     first = world.ready("Cluster", "main")["status"]["clusterId"]
-    eventually(lambda: _volumes(world), "a volume's directory")
+    eventually(lambda: _volumes(world), "a volume directory exists")
     world.delete("cluster.yaml")
     world.gone("Cluster", "main")
     eventually(lambda: not world.objects("PersistentVolumeClaim"), "no claim is left")
-    eventually(lambda: not _volumes(world), "no volume's directory is left")
+    eventually(lambda: not _volumes(world), "all volume directories are deleted")
     world.write("cluster.yaml", world.cluster(deletion="Delete"))
     check(first != world.ready("Cluster", "main")["status"]["clusterId"], "the new cluster has the old one's id")
     world.ready("Topic", "deeds")
-    equal([], world.consume("deeds"), "records of the new topic")
+    equal([], world.consume("deeds"), "the records of the new topic")
 
 
 def test_cluster_policy_is_taken_back(world):
     """The data survives if the policy changes to Delete and back to Retain before the Cluster is deleted."""
     _policy(world, "Delete")
-    eventually(lambda: _owned(world), "the claim goes with the Cluster")
+    eventually(lambda: _owned(world), "the claim has an owner reference")
     _policy(world, "Retain")
-    eventually(lambda: not _owned(world), "the claim outlives the Cluster")
+    eventually(lambda: not _owned(world), "the claim has no owner reference")
     world.produce("deeds", range(10))
     world.delete("cluster.yaml")
     world.gone("Cluster", "main")
     world.write("cluster.yaml", world.cluster())
     world.ready("Cluster", "main")
     world.ready("Topic", "deeds")
-    equal(10, len(world.consume("deeds")), "records that came back")
+    equal(10, len(world.consume("deeds")), "the number of records in the recreated cluster")
 
 
 def _policy(world, deletion):

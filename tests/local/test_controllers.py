@@ -1,4 +1,4 @@
-"""A Cluster has dedicated controllers. They are killed, scaled, restarted, and replaced by voting brokers."""
+"""Tests dedicated controllers that are killed, scaled, restarted, and replaced by voting brokers."""
 
 import json
 import signal
@@ -39,10 +39,10 @@ def _active(world):
 def test_controllers_form_one_cluster(world):
     """Clients see only the three brokers, and only the three controllers vote."""
     cluster = _votes(world, [1000, 1001, 1002])
-    equal([0, 1, 2], [b["id"] for b in cluster["status"]["brokers"]], "brokers")
+    equal([0, 1, 2], [b["id"] for b in cluster["status"]["brokers"]], "the broker ids")
     world.await_brokers([0, 1, 2])
     founders = {c["metadata"]["annotations"]["dohle.dev/founders"] for c in world.objects("PersistentVolumeClaim")}
-    equal({"1000,1001,1002"}, founders, "first voters")
+    equal({"1000,1001,1002"}, founders, "the initial voters")
     world.produce("ledger", range(1000))
     world.await_records("ledger", range(1000))
 
@@ -53,12 +53,13 @@ def test_controllers_active_killed(world):
     world.ready("Topic", "killed", LONG)
     producer = Producer(world, "killed")
     for round_ in range(2):
-        active = eventually(lambda: _active(world), "an active controller", LONG)
+        active = eventually(lambda: _active(world), "a controller is active", LONG)
         before = world.node_pid(f"main-controller-{active}")
         world.signal_node(signal.SIGKILL, f"main-controller-{active}")
-        eventually(lambda a=active: _active(world) not in (None, a), f"another one than {active} is active", LONG)
-        eventually(lambda a=active, b=before: world.node_pid(f"main-controller-{a}") not in (None, b), f"controller {active} is back", LONG)
-        # What has to be written to the metadata is.
+        eventually(lambda a=active: _active(world) not in (None, a), f"a controller other than {active} is active", LONG)
+        eventually(lambda a=active, b=before: world.node_pid(f"main-controller-{a}") not in (None, b),
+                   f"controller {active} has restarted", LONG)
+        # Creating a topic proves that the metadata log accepts writes.
         world.write(f"after-{round_}.yaml", topic(f"after-{round_}", partitions=2, replicas=3))
         world.ready("Topic", f"after-{round_}", LONG)
         _votes(world, [1000, 1001, 1002])
@@ -75,13 +76,13 @@ def test_controllers_one_and_three(world):
     for voters in ([1000], [1000, 1001, 1002]):
         world.write("cluster.yaml", world.cluster(brokers=3, **_controllers(len(voters))))
         _votes(world, voters)
-        # Who votes no more may still be about to end.
+        # A controller that has left the quorum may still be shutting down.
         eventually(lambda v=voters: v == [i for i in range(1000, 1005) if world.node_pid(f"main-controller-{i}") is not None],
-                   f"the controllers {voters} run, and no others", LONG)
+                   f"exactly the controllers {voters} are running", LONG)
         for gone in {1001, 1002} - set(voters):
             claim = world.get("PersistentVolumeClaim", f"data-main-controller-{gone}")
-            equal("done", claim["metadata"]["annotations"]["dohle.dev/removal"], f"removal of controller {gone}")
-    equal(brokers, [world.broker_pid(broker=b) for b in range(3)], "processes of brokers, as none of it is their business")
+            equal("done", claim["metadata"]["annotations"]["dohle.dev/removal"], f"the removal annotation of controller {gone}")
+    equal(brokers, [world.broker_pid(broker=b) for b in range(3)], "the process ids of the brokers, which must not restart")
     sent = producer.end()
     world.await_records("changed", range(sent))
 
@@ -103,15 +104,16 @@ def test_controllers_rolled(world):
         return ready_generation(cluster) > generation
     world.until("Cluster", "main", done, "Ready with other controllers", LONG)
     after = [world.node_pid(n) for n in names]
-    check(not set(before) & set(after) and None not in after, f"controllers {before}, then {after}")
-    check(min(seen) >= 2, f"controllers that ran at the same time: {min(seen)}")
-    equal(brokers, [world.broker_pid(broker=b) for b in range(3)], "brokers")
+    check(not set(before) & set(after) and None not in after,
+          f"not all controllers were restarted: the process ids were {before} and are now {after}")
+    check(min(seen) >= 2, f"only {min(seen)} controllers were ready at some point")
+    equal(brokers, [world.broker_pid(broker=b) for b in range(3)], "the process ids of the brokers")
     events = [e for e in world.objects("Event") if e["reason"] == "RestartWithoutPermit"]
-    equal([], events, "brokers that didn't hand on the permit of a controller")
+    equal([], events, "the events about restarts without a permit")
 
 
 def test_controllers_fenced(world):
-    """The annotation stops one of three controllers. It does not stop a second one, which the majority needs."""
+    """The fence annotation stops one of three controllers, but not a second one, which the majority needs."""
     def fence(ids):
         cluster = world.cluster(brokers=3, **_controllers(3))
         cluster["metadata"]["annotations"] = {"dohle.dev/fence": ids} if ids else {}
@@ -122,7 +124,7 @@ def test_controllers_fenced(world):
     world.ready("Topic", "fenced", LONG)
     fence("1001,1002")
     world.until("Cluster", "main", lambda c: "which is no majority" in json.dumps(c["status"].get("plan", [])), "the plan refuses it", LONG)
-    check(world.node_pid("main-controller-1002") is not None, "controller 1002 runs")
+    check(world.node_pid("main-controller-1002") is not None, "controller 1002 was stopped although the majority needs it")
     fence("")
     _votes(world, [1000, 1001, 1002])
 
@@ -139,7 +141,7 @@ def test_controllers_renewed(world):
     world.ready("Topic", "renewed", LONG)
     producer = Producer(world, "renewed")
     world.write("cluster.yaml", world.cluster(brokers=3, **_controllers(3, "512Mi")))
-    eventually(lambda: len(claims()) == 3 and not before & claims(), "all claims are new", 2 * LONG)
+    eventually(lambda: len(claims()) == 3 and not before & claims(), "all claims are replaced", 2 * LONG)
     _votes(world, [1000, 1001, 1002])
     world.write("after-renewed.yaml", topic("after-renewed", partitions=2, replicas=3))
     world.ready("Topic", "after-renewed", LONG)
@@ -158,7 +160,7 @@ def test_controllers_omitted(world):
 
 
 def test_controllers_over_and_back(world):
-    """The votes move to the brokers and back to dedicated controllers under load, and no record is lost."""
+    """The quorum moves to the brokers and back to dedicated controllers under load, and no record is lost."""
     world.write("over.yaml", topic("over", partitions=3, replicas=3))
     world.ready("Topic", "over", LONG)
     producer = Producer(world, "over")
@@ -186,4 +188,4 @@ def test_controllers_deleted(world):
     for kind in ("Pod", "Service", "PodDisruptionBudget", "ConfigMap", "PersistentVolumeClaim"):
         eventually(lambda k=kind: not [o for o in world.objects(k) if o["metadata"].get("labels", {}).get("dohle.dev/cluster") == "main"],
                    f"no {kind} is left", LONG)
-    equal([None] * 3, [world.node_pid(f"main-controller-{i}") for i in (1000, 1001, 1002)], "processes of controllers")
+    equal([None] * 3, [world.node_pid(f"main-controller-{i}") for i in (1000, 1001, 1002)], "the process ids of the controllers")

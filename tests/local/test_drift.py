@@ -1,4 +1,4 @@
-"""Apache Kafka's tools observe the changes that the operator makes, and they make changes that it must repair."""
+"""Uses Apache Kafka's tools to observe the operator's changes, and to cause drift that it must repair."""
 
 import contextlib
 import json
@@ -36,7 +36,7 @@ class Tools:
         self._child.send(json.dumps({"class": name, "args": arguments, "stdin": ""}))
         answer = json.loads(self._child.next_line(60))
         text = answer["out"] + answer["err"]
-        check(answer["status"] == 0, f"{name} {words}: exit code {answer['status']}\n{text[-3000:]}")
+        check(answer["status"] == 0, f"{name} {words} exited with code {answer['status']}\n{text[-3000:]}")
         return text
 
     def config(self, name):
@@ -56,14 +56,14 @@ def tools(world):
 def test_topic_config_changes(world, tools):
     world.write("tuned.yaml", topic("tuned", config={"retention.ms": "3600000"}))
     world.ready("Topic", "tuned")
-    equal({"retention.ms": "3600000"}, tools.config("tuned"), "at first")
+    equal({"retention.ms": "3600000"}, tools.config("tuned"), "the initial configuration")
     pid = world.broker_pid()
     both = {"retention.ms": "7200000", "cleanup.policy": "compact,delete"}
     world.write("tuned.yaml", topic("tuned", config=both))
-    eventually(lambda: tools.config("tuned") == both, "the new configuration on the broker")
+    eventually(lambda: tools.config("tuned") == both, "the broker reports the new configuration")
     world.write("tuned.yaml", topic("tuned", config={"retention.ms": "7200000"}))
-    eventually(lambda: tools.config("tuned") == {"retention.ms": "7200000"}, "one is gone")
-    equal(pid, world.broker_pid(), "the broker's process")
+    eventually(lambda: tools.config("tuned") == {"retention.ms": "7200000"}, "cleanup.policy is removed from the topic")
+    equal(pid, world.broker_pid(), "the broker's process id")
 
 
 def test_topic_drift(world, tools):
@@ -78,8 +78,8 @@ def test_topic_drift(world, tools):
     contains(world.event("altered", "ConfigDriftMended"), "retention.ms", "the event")
     old = before["removed"]["status"]["topicId"]
     world.until("Topic", "removed", lambda t: t["status"].get("topicId") not in (None, "", old), "a new topic", REPAIRED_WITHIN_S)
-    equal(2, world.partitions("removed"), "partitions of the topic that is made again")
+    equal(2, world.partitions("removed"), "the number of partitions of the recreated topic")
     world.event("removed", "TopicRecreated")
-    # Kafka can't take partitions away: it stays, and is told.
+    # Kafka cannot remove partitions, so the operator keeps them and reports the difference.
     told = world.until("Topic", "grown", lambda t: t["status"].get("partitions") == 5, "5 partitions in the status", REPAIRED_WITHIN_S)
     equal("MorePartitionsThanAsked", told["status"]["conditions"][0]["reason"], "the condition's reason")

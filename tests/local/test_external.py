@@ -1,4 +1,6 @@
-"""Topics with spec.bootstrapServers are managed on clusters of Dohle or Apache Kafka that the operator does not run."""
+"""Tests Topics whose spec.bootstrapServers names a Dohle or Apache Kafka cluster that the operator does not
+run.
+"""
 
 import contextlib
 import itertools
@@ -42,7 +44,7 @@ def apache(tmp_path_factory):
 
 @pytest.fixture
 def cluster(tmp_path):
-    """Two nodes of Apache Kafka."""
+    """Yields a running Apache Kafka cluster of two nodes."""
     with Cluster(tmp_path, {1: (APACHE, BOTH), 2: (APACHE, BROKER)}, overrides=ALONE) as two_nodes:
         two_nodes.start()
         yield two_nodes
@@ -59,9 +61,9 @@ def _check_topics(world, broker):
     name = f"guest-{broker.name}"
     world.write(f"{name}.yaml", topic(name, bootstrapServers=servers, partitions=2, config={"retention.ms": "60000"}))
     world.ready("Topic", name)
-    eventually(lambda: _partitions(broker, name) == 2, "2 partitions")
+    eventually(lambda: _partitions(broker, name) == 2, "the topic has 2 partitions")
     world.write(f"{name}.yaml", topic(name, bootstrapServers=servers, partitions=4, config={"retention.ms": "90000"}))
-    eventually(lambda: _partitions(broker, name) == 4, "4 partitions")
+    eventually(lambda: _partitions(broker, name) == 4, "the topic has 4 partitions")
     world.write(f"{name}.yaml", topic(name, bootstrapServers=servers, partitions=4, replicas=2, config={"retention.ms": "90000"}))
     contains(world.not_ready(name, "TooFewBrokers"), "there is 1 broker", "the condition")
     world.write(f"{name}.yaml", topic(name, bootstrapServers=servers, partitions=4, config={"retention.ms": "90000"}))
@@ -80,7 +82,11 @@ admin.create_partitions([NewPartitions(sys.argv[2], 3)])[sys.argv[2]].result(30)
 
 
 def _check_growth(world, broker):
-    """Behind bootstrapServers, Dohle protects all groups. Apache Kafka protects groups without members, and the others are reported."""
+    """Checks that consumer groups do not skip the records of added partitions.
+
+    Dohle protects all groups. On Apache Kafka the operator can protect only groups without members, and it
+    reports the others.
+    """
     with contextlib.closing(ConsumedTopic(world, f"growing-{broker.name}", broker.bootstrap)) as growing:
         growing.apply(bootstrapServers=broker.bootstrap, partitions=1)
         growing.await_partitions(1)
@@ -140,7 +146,8 @@ def test_topics_on_apache_lag(world, apache, rng):
         for protocol in ("classic", "consumer"):
             ledger.join(f"idle-{protocol}", "measured", protocol)
         operator = (world.state / "http-address").read_text()
-        eventually(lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None, "the lag is right", LONG, 0.5)
+        eventually(lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None,
+                   "the published lag is correct", LONG, 0.5)
         for group in ("billing", "idle-consumer"):
             ledger.delete_group(group)
         eventually(lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None, "the deleted groups disappear", LONG, 0.5)
@@ -168,11 +175,11 @@ def test_topics_copied_with_a_throttle(world, cluster):
         lines = [line.partition("Updating ")[2] for line in text.splitlines() if "broker id=1] Updating" in line]
         lines = itertools.dropwhile(lambda line: "throttled" not in line, lines)
         return [line for line, _ in itertools.groupby(lines)]  # Kafka logs a value again each time it is set.
-    eventually(lambda: len(changes()) >= 4, "the throttle is taken back")
+    eventually(lambda: len(changes()) >= 4, "the throttle is removed")
     rate, held, free, end = changes()
-    contains(rate, "follower.replication.throttled.rate -> 50000001", "first change")
-    contains(held, "follower.replication.throttled.replicas -> *", "second change")
-    check("throttled" not in free + end, f"the last changes leave something: {free}, {end}")
+    contains(rate, "follower.replication.throttled.rate -> 50000001", "the first config change")
+    contains(held, "follower.replication.throttled.replicas -> *", "the second config change")
+    check("throttled" not in free + end, f"a throttle remains after the last config changes: {free}, {end}")
     world.delete("copied.yaml")
     world.gone("Topic", "copied")
 

@@ -1,4 +1,4 @@
-"""The first steps of a user: the quickstart sample, mistakes in manifests, and the operator's commands."""
+"""Tests the first steps of a user: the quickstart sample, mistakes in manifests, and the operator's commands."""
 
 import json
 import re
@@ -27,8 +27,8 @@ def test_quickstart(world):
     world.write("quickstart.yaml", re.sub("|".join(ports), lambda match: str(ports[match[0]]), text))
     world.start()
     line = world.said(r"cluster quickstart is Ready, clients connect to ")
-    contains(line, f"localhost:{world.port}", "where clients connect")
-    contains(line, f"localhost:{external}", "where clients connect")
+    contains(line, f"localhost:{world.port}", "the addresses that the operator prints")
+    contains(line, f"localhost:{external}", "the addresses that the operator prints")
     world.said("topic orders is ready with 3 partitions")
     world.said("topic clicks is ready with 6 partitions")
     world.await_partitions("orders", 3)
@@ -36,7 +36,7 @@ def test_quickstart(world):
     world.produce("orders", range(100))
     world.await_records("orders", range(100))
     out = world.kcat("-b", f"localhost:{external}", "-C", "-t", "orders", "-o", "beginning", "-e", "-q")[1]
-    equal(100, len(out.splitlines()), "records through the other listener")
+    equal(100, len(out.splitlines()), "the number of records read through the external listener")
 
 
 def test_files_mistakes(world):
@@ -55,7 +55,7 @@ def test_files_mistakes(world):
     world.write("quickstart.yaml", good + "\n  - [")
     world.said(r"quickstart.yaml:\d+: not YAML", since=since)
     equal(3, world.partitions("orders"), "the partitions after the mistakes")
-    equal(100, len(world.consume("orders")), "records after all that")
+    equal(100, len(world.consume("orders")), "the number of records after the mistakes")
     world.write("quickstart.yaml", good)
     world.ready("Topic", "orders")
     owned = good.replace("brokers: 1", "brokers: 1\n  config: {log.dirs: /tmp}")
@@ -65,48 +65,50 @@ def test_files_mistakes(world):
 
 
 def test_commands_get_and_describe(world):
-    contains(world.command("get", "clusters"), "quickstart", "get clusters")
+    contains(world.command("get", "clusters"), "quickstart", "the output of `get clusters`")
     out = world.command("get", "topics")
-    contains(out, "orders", "get topics")
-    contains(out, "6 partitions", "get topics")
-    contains(world.command("get", "Topic", "clicks"), "clicks", "get Topic clicks")
-    contains(world.command("get", "pods"), "quickstart-broker-0", "get pods")
+    contains(out, "orders", "the output of `get topics`")
+    contains(out, "6 partitions", "the output of `get topics`")
+    contains(world.command("get", "Topic", "clicks"), "clicks", "the output of `get Topic clicks`")
+    contains(world.command("get", "pods"), "quickstart-broker-0", "the output of `get pods`")
     world.event("orders", "TopicCreated")
     out = world.command("describe", "topic", "orders")
-    contains(out, "TopicCreated", "describe topic orders")
-    contains(out, '"partitions": 3', "describe topic orders")
-    contains(world.command("describe", "topic", "nothing", ok=False), "no Topic called nothing", "describe of what isn't there")
-    contains(world.command("get", "widgets", ok=False), "widgets", "get of a kind that isn't there")
+    contains(out, "TopicCreated", "the output of `describe topic orders`")
+    contains(out, '"partitions": 3', "the output of `describe topic orders`")
+    contains(world.command("describe", "topic", "nothing", ok=False), "no Topic called nothing",
+             "the output of `describe` for a missing Topic")
+    contains(world.command("get", "widgets", ok=False), "widgets", "the output of `get` for an unknown kind")
 
 
 def test_commands_apply_and_delete(world, tmp_path):
     file = tmp_path / "invoices.yaml"
     file.write_text(json.dumps(topic("invoices", "quickstart", partitions=2)))
-    contains(world.command("apply", file), "1 resources", "apply")
+    contains(world.command("apply", file), "1 resources", "the output of `apply`")
     world.ready("Topic", "invoices")
     world.await_partitions("invoices", 2)
     file.write_text("kind: [")
-    contains(world.command("apply", file, ok=False), "invoices.yaml:2: not YAML", "apply of a file that can't be read")
-    contains(world.command("delete", "topic", "invoices"), "will be deleted", "delete")
+    contains(world.command("apply", file, ok=False), "invoices.yaml:2: not YAML", "the output of `apply` for invalid YAML")
+    contains(world.command("delete", "topic", "invoices"), "will be deleted", "the output of `delete`")
     world.gone("Topic", "invoices")
     world.await_partitions("invoices", 0)
-    # One of several in a file: the others stay.
+    # Deleting one resource keeps the other resources in the same file.
     world.command("delete", "topic", "orders")
     world.gone("Topic", "orders")
     world.ready("Topic", "clicks")
-    check("name: clicks" in (world.directory / "quickstart.yaml").read_text(), "the file lost another Topic")
-    contains(world.command("delete", "topic", "orders", ok=False), "does not exist", "the deletion of a resource that does not exist")
+    check("name: clicks" in (world.directory / "quickstart.yaml").read_text(),
+          "deleting one Topic also removed another Topic from the file")
+    contains(world.command("delete", "topic", "orders", ok=False), "does not exist", "the output of `delete` for a missing Topic")
 
 
 def test_second_operator_is_refused(world):
     """A second operator on the same directory explains why it does not start."""
     code, out, err = run([executable(), "--local", world.directory, "--plain", "--metrics-port", "0"], check=False)
-    equal(1, code, "exit code of a second operator")
-    contains(out + err, "another operator runs", "what it says")
+    equal(1, code, "the exit code of the second operator")
+    contains(out + err, "another operator runs", "the output of the second operator")
 
 
 def test_stopped_operator(world):
     world.stop()
-    contains(world.command("get", "topics", ok=False), "no operator runs", "get without an operator")
+    contains(world.command("get", "topics", ok=False), "no operator runs", "the output of `get` without an operator")
     # The operator waits for its brokers before it exits, so this limit does not depend on the load of the machine.
     eventually(lambda: world.broker_pid("quickstart") is None, "the broker has stopped with its operator", 1)

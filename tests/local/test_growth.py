@@ -1,8 +1,9 @@
-"""Consumer groups with default settings read every record of the partitions that the operator adds.
+"""Tests that consumer groups with default settings read every record of the partitions that the operator
+adds.
 
-By default a consumer starts at the end of a partition without a committed offset, and it looks for new partitions only every
-five minutes. The scenarios therefore produce to the new partitions first. To avoid the wait, they then start another member
-of each group, because a rebalance also discovers the partitions.
+By default, a consumer starts at the end of a partition that has no committed offset, and it looks for new
+partitions only every five minutes. The scenarios therefore produce to the new partitions first. To avoid the
+wait, they then start another member of each group, because a rebalance also discovers the partitions.
 """
 
 import contextlib
@@ -24,7 +25,10 @@ def world(module_world):
 
 
 def test_growth_edited(world):
-    """The Topic grows three times. The last growth is interrupted by killing the operator, which also kills all coordinators."""
+    """The Topic grows three times.
+
+    The third time, the operator and with it all coordinators are killed halfway.
+    """
     with contextlib.closing(ConsumedTopic(world, "edited")) as edited_topic:
         edited_topic.apply(partitions=2, replicas=3)
         edited_topic.await_partitions(2)
@@ -46,7 +50,8 @@ def test_growth_edited(world):
             edited_topic.apply(partitions=after, replicas=3)
             edited_topic.await_partitions(after)
             added |= edited_topic.produce(range(before, after))
-        # The operator announces a growth to the 50 coordinator shards in order. It is killed as soon as the first one has stored that.
+        # The operator announces new partitions to the 50 coordinator shards in order. The test kills the
+        # operator as soon as the first shard has stored the announcement.
         first_shard = next(world.state.glob("volumes/*/data-main-0/log/__consumer_offsets-0/*.log"))
         size = first_shard.stat().st_size
         edited_topic.apply(partitions=7, replicas=3)
@@ -88,10 +93,10 @@ def test_growth_autoscaled(world):
                                 "-X", "topic.metadata.refresh.interval.ms=1000", "-X", "sticky.partitioning.linger.ms=0",
                                 rate=200, record=lambda number: f"{number} ".ljust(1000, "x"))
         try:
-            # The load asks for 20 partitions, so the topic grows to its maximum.
+            # The load needs 20 partitions, so the topic grows to its maximum.
             scaled.await_partitions(6)
             eventually(lambda: re.search(r"offset [1-9]", world.kcat("-Q", "-t", "scaled:5:-1")[1]), "the producer uses the last partition", LONG)
-            # The status is read while the load runs, because the wanted number falls afterwards.
+            # The status is read while the load runs, because status.autoscaling.wanted falls afterwards.
             status = world.until("Topic", "scaled", lambda t: t["status"].get("autoscaling", {}).get("lastScaleTime"),
                                  "the status reports the growth")["status"]["autoscaling"]
         finally:

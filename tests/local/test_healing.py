@@ -1,4 +1,4 @@
-"""The operator repairs brokers that do not recover by themselves, and no acknowledged record is lost."""
+"""Tests that the operator repairs brokers that cannot recover alone, without losing acknowledged records."""
 
 import signal
 
@@ -18,7 +18,7 @@ def world(module_world):
 
 
 def _another(world, kind, name, uid):
-    eventually(lambda: uid_of(world, kind, name) not in (None, uid), f"another {kind} {name}", LONG)
+    eventually(lambda: uid_of(world, kind, name) not in (None, uid), f"{kind} {name} is recreated", LONG)
 
 
 def _degraded(world, text):
@@ -26,25 +26,27 @@ def _degraded(world, text):
 
 
 def test_healing_hung(world):
-    """A broker that is stopped with SIGSTOP is restarted when the quorum misses it, before its liveness probe fails."""
+    """A suspended broker is restarted because its heartbeats stop, before its liveness probe fails."""
     world.write("hung.yaml", topic("hung", partitions=6, replicas=3))
     world.ready("Topic", "hung")
-    # By default a client waits for a minute where a broker is silent.
+    # With the default timeouts, a client would wait a minute for an unresponsive broker.
     stream = start_stream(world, "hung", "hung", 6, hasty=True)
     for broker in (0, 1):
         pod = f"main-broker-{broker}"
         before, pid = uid_of(world, "Pod", pod), world.signal_broker(signal.SIGSTOP, broker=broker)
         _another(world, "Pod", pod, before)
-        eventually(lambda b=broker, p=pid: world.broker_pid(broker=b) not in (None, p), "another process", LONG)
+        eventually(lambda b=broker, p=pid: world.broker_pid(broker=b) not in (None, p), "a new broker process runs", LONG)
         await_in_sync(world)
-    check("the quorum hasn't heard broker" in world.event("main", "RestartHungBroker"), "the event says why")
+    check("the quorum hasn't heard broker" in world.event("main", "RestartHungBroker"),
+          "the event does not give the reason for the restart")
     finish_stream(world, stream, "hung", 6)
 
 
 def _await_restarts(world, broker, count):
     """Waits for further restarts of a broker's container. Three of them take longer than replaceAfterSeconds."""
     wanted = container_status(world, broker)["restartCount"] + count
-    eventually(lambda: container_status(world, broker)["restartCount"] >= wanted, f"{count} restarts", LONG)
+    eventually(lambda: container_status(world, broker)["restartCount"] >= wanted,
+               f"the container restarts {count} more times", LONG)
 
 
 def test_healing_keeps_data_that_is_not_understood(world):
@@ -53,7 +55,7 @@ def test_healing_keeps_data_that_is_not_understood(world):
     damage_volume(world, 2)
     _await_restarts(world, 2, 3)
     contains(world.event("main", "DataDamaged"), "delete the node's claims and its Pod", "the event")
-    equal(claim, uid_of(world, "PersistentVolumeClaim", "data-main-2"), "the claim")
+    equal(claim, uid_of(world, "PersistentVolumeClaim", "data-main-2"), "the UID of the claim")
     world.command("delete", "persistentvolumeclaim", "data-main-2")
     world.until("PersistentVolumeClaim", "data-main-2", lambda c: "deletionTimestamp" in c["metadata"], "the claim is being deleted")
     world.command("delete", "pod", "main-broker-2")
@@ -71,8 +73,8 @@ def test_healing_failed_disk(world):
     _degraded(world, "broker 1 exited with code 4 after an I/O error")
     _another(world, "PersistentVolumeClaim", "data-main-1", claim)
     await_in_sync(world)
-    equal(6, len(list(volume_of(world, 1).glob("log/filled-*"))), "replicas on the new disk")
-    check("data-main-1" in world.event("main", "ReplaceClaim"), "the event names the claim")
+    equal(6, len(list(volume_of(world, 1).glob("log/filled-*"))), "the number of replicas on the new volume")
+    check("data-main-1" in world.event("main", "ReplaceClaim"), "the event does not name the claim")
     finish_stream(world, stream, "filled", 6)
 
     claim = uid_of(world, "PersistentVolumeClaim", "data-main-1")
@@ -80,7 +82,7 @@ def test_healing_failed_disk(world):
     contains(world.event("main", "RepeatedVolumeFailure", LONG), "delete configmap main-healing", "the event")
     repair()
     await_in_sync(world)
-    equal(claim, uid_of(world, "PersistentVolumeClaim", "data-main-1"), "the claim after the second failure")
+    equal(claim, uid_of(world, "PersistentVolumeClaim", "data-main-1"), "the UID of the claim after the second failure")
     world.command("delete", "configmap", "main-healing")
     world.gone("ConfigMap", "main-healing")
 
@@ -98,7 +100,7 @@ def test_healing_corrupt(world):
     world.ready("Topic", "torn")
     stream = start_stream(world, "torn", "torn", 3, rate=1000)
     logs = [volume_of(world, 1) / f"log/torn-{partition}/00000000000000000000.log" for partition in range(3)]
-    eventually(lambda: all(log.stat().st_size > 100_000 for log in logs), "enough for an index", LONG)
+    eventually(lambda: all(log.stat().st_size > 100_000 for log in logs), "the logs are large enough to have index entries", LONG)
     _fence(world, 1)
     eventually(lambda: world.broker_pid(broker=1) is None, "the broker is stopped", LONG)
     untouched = logs[1].stat().st_ino
@@ -110,10 +112,11 @@ def test_healing_corrupt(world):
         snapshot.unlink()
     _fence(world)
     await_in_sync(world)
-    check(any("torn-0 is corrupt and is removed" in line for line in _broker_log(world, 1)), "the broker says why")
-    equal(untouched, logs[1].stat().st_ino, "the file of another partition")
+    check(any("torn-0 is corrupt and is removed" in line for line in _broker_log(world, 1)),
+          "the broker did not log the removal of the corrupt log")
+    equal(untouched, logs[1].stat().st_ino, "the inode of another partition's segment")
     finish_stream(world, stream, "torn", 3)
-    check(logs[0].stat().st_size > size, "all of it is there again")
+    check(logs[0].stat().st_size > size, "the corrupt log was not fetched again completely")
 
 
 def _broker_log(world, broker):
@@ -131,11 +134,12 @@ def test_healing_last_copy(world):
     restarts = container_status(world, broker)["restartCount"]
     mend = fail_disk(world, broker)
     _degraded(world, "has no other in-sync replica: what is on the disk may be the last copy")
-    # Started again and again, for longer than it has to come back.
-    eventually(lambda: container_status(world, broker)["restartCount"] >= restarts + 3, "three restarts", LONG)
-    equal(before, uid_of(world, "PersistentVolumeClaim", claim), "the claim")
+    # Three restarts take longer than replaceAfterSeconds.
+    eventually(lambda: container_status(world, broker)["restartCount"] >= restarts + 3,
+               "the container restarts three times", LONG)
+    equal(before, uid_of(world, "PersistentVolumeClaim", claim), "the UID of the claim")
     step = next(s for s in world.get("Cluster", "main")["status"]["plan"] if s["action"] == "ReplaceClaim")
     check("the last copy" in step["blockedBy"], step)
     mend()
     await_in_sync(world)
-    equal(300, len(world.consume("alone")), "records")
+    equal(300, len(world.consume("alone")), "the number of records")

@@ -1,4 +1,4 @@
-"""Every published figure of lag and throughput agrees with the clients' own counts, through random disturbances.
+"""Tests that all published lag and throughput values match the clients' own counts under random disturbances.
 
 DOHLE_LAG_ROUNDS sets how often each disturbance happens, which is once by default.
 """
@@ -32,7 +32,7 @@ UNITS = {"B": 1, "KiB": 1024, "MiB": 1024 ** 2}
 
 
 class Terminal:
-    """A pseudo-terminal on which the operator shows its live table."""
+    """Provides a pseudo-terminal on which the operator shows its live table."""
 
     def __init__(self):
         self._master, self._slave = pty.openpty()
@@ -59,8 +59,11 @@ class Terminal:
 
 
 class Run:
-    """One Cluster with its clients and a Prometheus. The Topic `orders` names the Cluster, the Topic `guest` names its
-    address, and the topic `plain` has no resource. The Topic `stream` carries a steady load."""
+    """Runs one Cluster with its clients and a Prometheus server.
+
+    The Topic `orders` refers to the Cluster by name, and the Topic `guest` by address. The topic `plain` has
+    no resource. The Topic `stream` carries a steady load.
+    """
 
     def __init__(self, world, brokers, rng):
         self.world, self.brokers, self.rng = world, brokers, rng
@@ -127,7 +130,7 @@ class Run:
             if None not in rates:
                 self.rates.append((time.time(), *rates))
 
-    # Disturbances.
+    # The following methods disturb the cluster.
 
     def traffic(self):
         for name in ("orders", "plain"):
@@ -171,21 +174,22 @@ class Run:
         self.broker_stops.append(time.time())
         pid = self.world.signal_broker(self.rng.choice([signal.SIGTERM, signal.SIGKILL]), broker=broker)
         eventually(lambda: self.world.broker_pid(broker=broker) not in (None, pid), "the broker starts again", LONG)
-        eventually(lambda: scrape(*self.pages), "all brokers serve", LONG)
+        eventually(lambda: scrape(*self.pages), "all brokers serve metrics", LONG)
         # As in Apache Kafka, a crash of the only replica can bring back deleted records, because the log start offset is saved periodically.
         if self.brokers == 1:
             for partition, start in enumerate(self.ledger.call("start_offsets", "plain", 3)):
                 self.ledger.starts["plain", partition] = start
 
     def restart_operator(self):
-        """Without Kubernetes, this restarts all brokers as well."""
+        """Restarts the operator. Without Kubernetes, this restarts all brokers as well."""
         self.broker_stops.append(time.time())
         self.world.stop()
         self.start_operator()
-        eventually(lambda: by_labels(scrape(self.operator), "dohle_topic_largest_lag_seconds", "topic").get(("guest",), 0) > 0, "a first lag", LONG)
-        self.check_operator_lag(["guest"])  # The very first value is already the age of the record.
+        eventually(lambda: by_labels(scrape(self.operator), "dohle_topic_largest_lag_seconds", "topic").get(("guest",), 0) > 0,
+                   "the operator publishes a lag", LONG)
+        self.check_operator_lag(["guest"])  # Even the first published value must be the true age of the record.
 
-    # Comparisons.
+    # The following methods compare the published values with the expected ones.
 
     def check_rules(self):
         sums = self.ledger.sums()
@@ -204,7 +208,7 @@ class Run:
             check_age(seconds[key], oldest, began, time.time(), f"dohle_consumergroup:lag_seconds:max of {key}")
 
     def check_largest(self, name, group, records, seconds, delay_s, what):
-        """`group` is None for a figure that does not name the group."""
+        """Checks the largest lag of a topic. `group` is None if the source does not name the group."""
         sums = {key[0]: lag for key, lag in self.ledger.sums().items() if key[1] == name}
         equal(max((n for n, _ in sums.values()), default=None), records, f"{what} of {name}")
         if sums:
@@ -230,22 +234,23 @@ class Run:
             self.check_largest(name, group, records, seconds, MEASURED_WITHIN_S + 2, "the table's lag")
 
     def check_lag(self, after, slow_figures):
-        """Each comparison returns None when it passes, and is repeated while it fails."""
+        """Repeats each comparison until it passes. `slow_figures` includes the values that update slowly."""
         comparisons = [lambda: self.ledger.check_series(self.operator, *self.pages), self.check_rules]
         if slow_figures:
             comparisons += [lambda: self.check_operator_lag(["orders", "guest", "plain"]), self.check_status_and_table]
         for compare in comparisons:
-            eventually(lambda c=compare: c() is None, f"the lag is right after {after}", SOON, 0.3)
+            eventually(lambda c=compare: c() is None, f"the lag is correct after {after}", SOON, 0.3)
 
     def check_sampled_rates(self):
-        """Every rate that the operator has published must match the clients' counts in some window that it can have used."""
+        """Checks that every published rate matches the clients' counts in some possible averaging window."""
         counts = self.ledger.stream_counts()
         times = [count["time"] for count in counts]
 
         def count_at(field, moment):
             return counts[max(bisect.bisect(times, moment) - 1, 0)][field]
         for moment, *rates in list(self.rates):
-            # A broker takes its latest counters with it when it stops, and a new operator starts with short windows.
+            # The latest counts of a broker are lost when it stops, and a new operator starts with short
+            # windows.
             disturbed, young = (any(0 <= moment - event <= RATE_WINDOW_S + 2 * MEASURED_WITHIN_S for event in events)
                                 for events in (self.broker_stops, self.operator_starts))
             lengths = range(1 if young else RATE_WINDOW_S - 2, RATE_WINDOW_S + 8)
@@ -276,7 +281,7 @@ class Run:
         equal(0, read, "the bytes read from a topic that no consumer fetches")
 
     def check_recorded_rates(self):
-        """The rules average over five minutes and over the whole cluster."""
+        """Checks the recording rules, which average over five minutes and over the whole cluster."""
         counts = self.ledger.stream_counts()
         first = next(count for count in counts if count["time"] >= counts[-1]["time"] - 300)
         written, read = (counts[-1][field] - first[field] for field in ("written", "read"))
@@ -303,7 +308,7 @@ def _check_through_disturbances(world, brokers, rng):
                 run.check_lag(step.__name__, slow_figures=ROUNDS > 1 or step == run.restart_operator)
         run.traffic()
         run.check_lag("the last round", slow_figures=True)
-        eventually(lambda: run.check_steady_rates() is None, "the rates are right", LONG, 1)
+        eventually(lambda: run.check_steady_rates() is None, "the rates are correct", LONG, 1)
         run.check_sampled_rates()
         run.check_recorded_rates()
         run.ledger.delete_topic("plain")
@@ -333,7 +338,7 @@ class TestFiveBrokers:
 
 
 def _check_foreign_cluster(world, cluster, ledger):
-    """The operator publishes the lag of a cluster that it does not run once, although two addresses lead to it."""
+    """Checks that the operator publishes the lag of an external cluster once, although it has two addresses."""
     world.start()
     world.write("topics.yaml", *(topic(f"through-{node.node_id}", bootstrapServers=node.bootstrap) for node in cluster.brokers()[:2]))
     operator = (world.state / "http-address").read_text()
@@ -360,7 +365,8 @@ def test_lag_without_operator(world, rng):
     overrides = {"broker.session.timeout.ms": "10000"}
     with Cluster(world.log.parent / "brokers", {i: (DOHLE, BOTH) for i in range(3)}, overrides=overrides) as cluster:
         cluster.start()
-        pages = {node: eventually(lambda n=node: re.findall(r"on http://(\S+)/metrics", n.log_path.read_text()), "the address of the metrics")[-1]
+        pages = {node: eventually(lambda n=node: re.findall(r"on http://(\S+)/metrics", n.log_path.read_text()),
+                                  "the broker logs its metrics address")[-1]
                  for node in cluster.brokers()}
         ledger = Ledger(cluster.bootstrap, world.log.parent / "clients.err")
         try:
@@ -369,7 +375,7 @@ def test_lag_without_operator(world, rng):
             ledger.produce("plain", rng)
             for group in GROUPS:
                 ledger.consume(group, "plain", rng.randrange(6), rng)
-            eventually(lambda: ledger.check_series(*pages.values()) is None, "the lag is right")
+            eventually(lambda: ledger.check_series(*pages.values()) is None, "the lag is correct")
             _check_foreign_cluster(world, cluster, ledger)
 
             coordinator = next(node for node, page in pages.items() if by_labels(scrape(page), "kafka_consumergroup_members", "consumergroup"))
@@ -386,6 +392,7 @@ def test_lag_without_operator(world, rng):
             coordinator.kill()
             del pages[coordinator]
             ledger.produce("plain", rng)
-            eventually(lambda: ledger.check_series(*pages.values()) is None, "the lag is right after the coordinator has died")
+            eventually(lambda: ledger.check_series(*pages.values()) is None,
+                       "the lag is correct after the coordinator was killed")
         finally:
             ledger.close()

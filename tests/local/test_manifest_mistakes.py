@@ -1,4 +1,7 @@
-"""Mistakes in manifests delete nothing, all of kubectl's YAML is accepted, and equivalent spellings restart no broker."""
+"""Tests that mistakes in manifests delete nothing and that equivalent spellings restart no broker.
+
+It also tests that the operator accepts the same YAML as kubectl.
+"""
 
 import json
 
@@ -80,7 +83,7 @@ def test_mistake_deletes_nothing(world, right, wrong, kept):
     world.write("all.yaml", _manifest(world).replace(right, wrong))
     contains(world.said(f"{kept} is kept", since=since), f"dohle-operator delete {kept.lower()} --local", "the notice")
     equal(before, _identities(world), "the resources and the broker")
-    equal(10, len(world.consume("orders")), "records")
+    equal(10, len(world.consume("orders")), "the number of records")
 
 
 def test_mistake_is_cleaned_up_on_purpose(world):
@@ -90,7 +93,7 @@ def test_mistake_is_cleaned_up_on_purpose(world):
     world.said("Topic order is kept", since=since)
     contains(world.command("delete", "topic", "order"), "Topic order will be deleted.", "the output of delete")
     world.gone("Topic", "order")
-    equal(10, len(world.consume("orders")), "records")
+    equal(10, len(world.consume("orders")), "the number of records")
 
 
 def test_equivalent_spelling_restarts_nothing(world):

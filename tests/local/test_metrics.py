@@ -1,4 +1,4 @@
-"""Lag and throughput, in statuses and in the operator's metrics, agree with what the clients did."""
+"""Tests that the lag and throughput in statuses and metrics match the activity of the clients."""
 
 import time
 
@@ -24,7 +24,8 @@ def test_metrics_lag(world):
     host = world.get("Pod", "main-broker-0")["status"]["podIP"] + ":9404"
     labels = {"consumergroup": "readers", "topic": "measured"}
     eventually(lambda: world.metric("kafka_consumergroup_current_offset", host, **labels) == READ, "the broker publishes the committed offset")
-    eventually(lambda: world.metric("kafka_consumergroup_lag", host, **labels) == WRITTEN - READ, "the lag that the broker publishes")
+    eventually(lambda: world.metric("kafka_consumergroup_lag", host, **labels) == WRITTEN - READ,
+               "the broker publishes the correct lag")
 
     def in_status(thing):
         found = thing["status"].get("largestLag") or {}
@@ -36,7 +37,7 @@ def test_metrics_lag(world):
 def test_metrics_conditions(world):
     equal(1, world.metric("dohle_cluster_condition", dohle_cluster="main", condition="Ready"), "the Cluster's condition")
     equal(1, world.metric("dohle_topic_condition", topic="measured", condition="Ready"), "the Topic's condition")
-    equal(0, world.metric("dohle_cluster_offline_partitions", dohle_cluster="main"), "offline partitions")
+    equal(0, world.metric("dohle_cluster_offline_partitions", dohle_cluster="main"), "the number of offline partitions")
     check_metrics(world.page("/metrics"))
     for page in ("/healthz", "/readyz"):
         check(world.page(page), page)
@@ -53,12 +54,13 @@ def test_metrics_throughput(world):
         if rate:
             rates.append((rate, world.metric("dohle_topic_bytes_in_per_second", topic="streamed")))
     done = len(world.consume("streamed")) / (time.monotonic() - begin)
-    check(rates, "no rate was shown")
-    check(any(done / 4 < r < done * 4 for r, _ in rates), f"about {done:.0f} records/s were written, shown were {rates}")
+    check(rates, "the operator published no rate")
+    check(any(done / 4 < r < done * 4 for r, _ in rates),
+          f"about {done:.0f} records/s were written, but the published rates were {rates}")
 
     def bytes_shown():
-        world.produce("streamed", ["x" * 1000] * 200)  # who stops has no rate any more
+        world.produce("streamed", ["x" * 1000] * 200)  # The rate would drop to zero without further records.
         return (world.metric("dohle_topic_bytes_in_per_second", topic="streamed") or 0) > 1000
-    eventually(bytes_shown, "bytes in per second")
+    eventually(bytes_shown, "the operator publishes the incoming byte rate")
     world.until("Topic", "streamed", lambda t: t["status"].get("bytes", 0) > 100_000, "bytes in the status", LONG)
     world.until("Cluster", "main", lambda c: c["status"]["brokers"][0].get("bytes", 0) > 100_000, "bytes of the broker", LONG)

@@ -1,4 +1,4 @@
-"""The operator itself is stopped, killed and interrupted."""
+"""Tests an operator that is stopped, killed and interrupted."""
 
 import signal
 
@@ -26,13 +26,13 @@ def test_operator_stopped_and_started(world):
     world.stop()
     eventually(lambda: world.broker_pid() is None, "no broker is left", 1)
     log = (world.state / "logs/default_main-broker-0_broker.log").read_text()
-    contains(log.lower(), "stopped", "the broker's last words")
+    contains(log.lower(), "stopped", "the broker's log")
     world.start_again()
-    equal(cluster, world.ready("Cluster", "main")["status"]["clusterId"], "cluster id")
+    equal(cluster, world.ready("Cluster", "main")["status"]["clusterId"], "the cluster id")
     world.ready("Topic", "books")
     world.answering()
-    equal(100, len(world.consume("books")), "records")
-    eventually(lambda: world.broker_pid() not in (None, old), "another process")
+    equal(100, len(world.consume("books")), "the number of records")
+    eventually(lambda: world.broker_pid() not in (None, old), "a new broker process runs")
 
 
 def test_operator_killed(world):
@@ -40,13 +40,13 @@ def test_operator_killed(world):
     world.produce("books", range(100, 200))
     old = world.broker_pid()
     world.kill()
-    eventually(lambda: world.broker_pid() is None, "the broker ended with the operator")
+    eventually(lambda: world.broker_pid() is None, "the broker exits with the operator")
     world.start_again()
     world.ready("Cluster", "main")
     world.ready("Topic", "books")
     world.answering()
-    eventually(lambda: world.broker_pid() not in (None, old), "another process")
-    equal(200, len(world.consume("books")), "records")
+    eventually(lambda: world.broker_pid() not in (None, old), "a new broker process runs")
+    equal(200, len(world.consume("books")), "the number of records")
 
 
 def test_operator_changed_while_away(world):
@@ -65,7 +65,7 @@ def test_operator_changed_while_away(world):
 def test_operator_interrupted(world):
     """Ctrl-C stops the operator and its broker."""
     world.operator.process.send_signal(signal.SIGINT)
-    equal(0, world.operator.finish(), "exit code")
+    equal(0, world.operator.finish(), "the operator's exit code")
     world.operator = None
     eventually(lambda: world.broker_pid() is None, "no broker is left", 1)
 
@@ -82,7 +82,7 @@ def test_operator_interrupted_twice(world):
         if process.poll() is None:
             process.send_signal(signal.SIGINT)
         return process.poll() is not None
-    eventually(ended, "the operator ends", 10, interval_s=0.5)
-    equal(-signal.SIGINT, process.returncode, "how it ended")
+    eventually(ended, "the operator exits", 10, interval_s=0.5)
+    equal(-signal.SIGINT, process.returncode, "the operator's exit code")
     world.operator = None
     eventually(lambda: world.broker_pid() is None, "no broker is left", 5)

@@ -1,4 +1,7 @@
-"""Promises of docs/crd-reference.md that no other scenario covers. tests/crd_coverage/fields.txt maps every field to its scenarios."""
+"""Tests the behavior in docs/crd-reference.md that no other scenario covers.
+
+tests/crd_coverage/fields.txt maps every field to its scenarios.
+"""
 
 import collections
 import json
@@ -88,7 +91,7 @@ def test_promises_number_of_voters(world):
 
 
 def test_promises_healing_only_reports(world):
-    """In the mode Report a damaged volume stays. In the mode Auto it is replaced."""
+    """A damaged volume is kept in the mode Report and replaced in the mode Auto."""
     edit_cluster(world, healing={"mode": "Report", "replaceAfterSeconds": 10})
     await_in_sync(world)
     claim, damaged = uid_of(world, "PersistentVolumeClaim", "data-main-1"), time.monotonic()
@@ -104,7 +107,10 @@ def test_promises_healing_only_reports(world):
 
 
 def test_promises_roll_times_out(world):
-    """A restarted broker that hangs during its start halts the rolling restart after readyTimeoutSeconds. No canary topic is created."""
+    """A broker that hangs at startup halts the rolling restart after readyTimeoutSeconds.
+
+    With `canary: false`, no canary topic is created.
+    """
     before = [world.broker_pid(broker=b) for b in BROKERS]
     files = [volume_of(world, b) / "log/meta.properties" for b in BROKERS]
     for file in files:
@@ -135,7 +141,10 @@ def _throttle_rate(world):
 
 
 def _watch_moves(world, finished, what):
-    """Polls until finished() holds. Returns the largest number of simultaneous reassignments, and the throttle rates that were in force."""
+    """Polls until finished() is true and no replica is being added.
+
+    Returns the largest number of simultaneous reassignments, and the throttle rates that were set.
+    """
     counts, rates = [0], set()
 
     def poll():
@@ -148,7 +157,10 @@ def _watch_moves(world, finished, what):
 
 
 def test_promises_balance_limits(world):
-    """A fourth broker gets replicas only when balancing is enabled, within the limits of spec.balance. Then broker 1 leaves with its claim."""
+    """A fourth broker gets replicas only if balancing is enabled, and within the limits of spec.balance.
+
+    Broker 1 is then removed together with its claim.
+    """
     def replicas_on(broker):
         return sum(broker in replicas for replicas in replicas_of(world, "Moved_Data"))
     world.produce("Moved_Data", ["x" * 100_000] * 120, "-X", "sticky.partitioning.linger.ms=0")

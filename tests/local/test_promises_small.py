@@ -1,4 +1,4 @@
-"""Promises of docs/crd-reference.md that one or two brokers with a dedicated controller can prove."""
+"""Tests the behavior in docs/crd-reference.md that needs only two brokers and a dedicated controller."""
 
 import re
 import time
@@ -59,7 +59,7 @@ def test_promises_features_wait_for_approval(world):
 
 
 def test_promises_default_image(world):
-    """After an operator with another default image has started, Keep stays on the old image and Follow moves to the new one."""
+    """When the operator's default image changes, Keep stays on the old image and Follow moves to the new one."""
     def pod_image():
         return world.get("Pod", "main-broker-0")["spec"]["containers"][0]["image"]
     old, new = pod_image(), "dohle-broker:next"
@@ -101,15 +101,15 @@ def _scaling_status(world, reason):
 
 
 def test_promises_autoscaling_dry_run(world):
-    """The targets for disk and CPU ask for more brokers after the stabilization time, and a dry run only reports that."""
+    """The disk and CPU targets call for more brokers after the stabilization time. A dry run only reports it."""
     started = time.time()
     dry_run = {"maxBrokers": 2, "dryRun": True}
     edit_cluster(world, autoscaling={**dry_run, "targetDiskPercent": 1, "scaleOutStabilizationSeconds": 3600})
-    equal(1, _scaling_status(world, "Stabilizing")["wanted"], "the brokers that are wanted during the stabilization")
+    equal(1, _scaling_status(world, "Stabilizing")["wanted"], "the desired number of brokers during the stabilization time")
     for reason, target, word in (("Disk", {"targetDiskPercent": 1}, "full"), ("Cpu", {"targetCpuPercent": 1}, "CPU")):
         edit_cluster(world, autoscaling={**dry_run, **target, "scaleOutStabilizationSeconds": 0})
         status = _scaling_status(world, reason)
-        equal((2, None), (status["wanted"], status.get("lastScaleTime")), "the brokers that are wanted, and the time of the last change")
+        equal((2, None), (status["wanted"], status.get("lastScaleTime")), "the desired number of brokers and lastScaleTime")
         contains(status["message"], word, "the message")
         check_time(status["since"], started, "status.autoscaling.since")
     world.event("main", "ScalingAdvised")
@@ -126,6 +126,6 @@ def test_promises_autoscaling_cooldown(world):
     edit_cluster(world, brokers=2, autoscaling=idle)
     _scaling_status(world, "Cooldown")
     edit_cluster(world, brokers=2, autoscaling={**idle, "cooldownSeconds": 0, "scaleInStabilizationSeconds": 3600})
-    equal(2, _scaling_status(world, "WithinTargets")["wanted"], "the brokers that are wanted during the stabilization")
+    equal(2, _scaling_status(world, "WithinTargets")["wanted"], "the desired number of brokers during the stabilization time")
     edit_cluster(world, brokers=2, autoscaling={**idle, "cooldownSeconds": 0})
     cluster_until(world, lambda c: c["spec"]["brokers"] == 1, "the second broker is removed")

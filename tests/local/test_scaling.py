@@ -1,4 +1,7 @@
-"""A Cluster grows, shrinks, hibernates and wakes under load. No record is lost or duplicated, and clients see no error."""
+"""Tests a Cluster that scales out, scales in, hibernates and resumes under load.
+
+No record may be lost or duplicated, and clients must see no error.
+"""
 
 import json
 import re
@@ -46,7 +49,7 @@ def test_scaling_replicas_change(world):
     world.write("copied.yaml", topic("copied", partitions=4, replicas=2))
     world.ready("Topic", "copied", LONG)
     # This limit must stay below 30 s, because the periodic reconciliation would also remove the throttle by then.
-    eventually(lambda: not _throttles(world), "the throttle goes soon after the last copy", 15)
+    eventually(lambda: not _throttles(world), "the throttle is removed after the last reassignment", 15)
     scale(world, 3)
     finish_stream(world, stream, "copied", 4)
 
@@ -58,18 +61,19 @@ def test_scaling_three_to_five_to_three(world):
     world.ready("Topic", "moved", LONG)
     await_topic_on_all_brokers(world, "moved", 6)
     stream = start_stream(world, "moving", "moved", 6)
-    eventually(lambda: not _throttles(world), "no throttle is left from before", LONG)
+    eventually(lambda: not _throttles(world), "the throttle of the previous step is removed", LONG)
     since = len(world.operator.lines)
     scale(world, 5)
     await_scaled(world, [0, 1, 2, 3, 4])
     _throttled(world, since)
     world.write("spread.yaml", topic("spread", partitions=10, replicas=3))
     world.ready("Topic", "spread", LONG)
-    eventually(lambda: any(b > 2 for p in replicas_of(world, "spread") for b in p), "the new brokers hold some of a new topic")
+    eventually(lambda: any(b > 2 for p in replicas_of(world, "spread") for b in p),
+               "the new brokers have replicas of a new topic")
     world.produce("spread", range(1000))
     scale(world, 3)
     await_scaled(world, [0, 1, 2])
-    eventually(lambda: [[0, 1, 2]] * 10 == replicas_of(world, "spread"), "replicas are on the brokers that stay")
+    eventually(lambda: [[0, 1, 2]] * 10 == replicas_of(world, "spread"), "all replicas are on the remaining brokers")
     world.await_records("spread", range(1000))
     for broker in (3, 4):
         world.until("PersistentVolumeClaim", f"data-main-{broker}", lambda c: c["metadata"]["annotations"].get("dohle.dev/removal") == "done",
@@ -111,16 +115,19 @@ def test_scaling_taken_back(world):
     scale(world, 4, **slow)
     world.said("Uncordon Broker/3", LONG, since)
     await_scaled(world, [0, 1, 2, 3])
-    equal(pid, world.broker_pid(broker=3), "the process of the broker that stayed")
+    equal(pid, world.broker_pid(broker=3), "the process id of broker 3")
     made = []
 
     def placed():
-        """The controller learns only from the broker's next heartbeat that the broker is no longer cordoned."""
+        """Creates another topic and returns whether broker 3 got a replica of it.
+
+        The controller learns only from the broker's next heartbeat that the broker is no longer cordoned.
+        """
         made.append(f"after-{len(made)}")
         world.write(f"{made[-1]}.yaml", topic(made[-1], partitions=8, replicas=3))
         world.ready("Topic", made[-1], LONG)
         return any(3 in p for p in replicas_of(world, made[-1]))
-    eventually(placed, "the broker that stayed gets new replicas", LONG)
+    eventually(placed, "broker 3 gets new replicas", LONG)
     scale(world, 3)
     await_scaled(world, [0, 1, 2])
     finish_stream(world, stream, "back", 12)
@@ -131,10 +138,10 @@ def test_scaling_refused(world):
     before = [world.broker_pid(broker=b) for b in range(3)]
     scale(world, 2)
     message = world.until("Cluster", "main", lambda c: "more than the 2 brokers that would be left" in json.dumps(c["status"]), "the refusal", LONG)
-    equal("True", condition(message, "Degraded").get("status"), "Degraded")
+    equal("True", condition(message, "Degraded").get("status"), "the Degraded condition")
     scale(world, 3)
     await_scaled(world, [0, 1, 2])
-    equal(before, [world.broker_pid(broker=b) for b in range(3)], "processes")
+    equal(before, [world.broker_pid(broker=b) for b in range(3)], "the process ids of the brokers")
 
 
 def test_scaling_hibernates(world):
@@ -143,12 +150,12 @@ def test_scaling_hibernates(world):
     records = sorted(world.consume("moved"))
     scale(world, 3, hibernated=True)
     world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Hibernated", "Hibernated", LONG)
-    equal([None] * 3, [world.broker_pid(broker=b) for b in range(3)], "processes")
-    equal([], world.objects("Pod"), "Pods")
+    equal([None] * 3, [world.broker_pid(broker=b) for b in range(3)], "the process ids of the brokers")
+    equal([], world.objects("Pod"), "the Pods")
     world.stop()
     world.start_again()
     world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Hibernated", "Hibernated still", LONG)
     scale(world, 3)
     await_scaled(world, [0, 1, 2])
-    equal(first, world.get("Cluster", "main")["status"]["clusterId"], "id of the cluster")
-    equal(records, sorted(world.consume("moved")), "records")
+    equal(first, world.get("Cluster", "main")["status"]["clusterId"], "the cluster id")
+    equal(records, sorted(world.consume("moved")), "the records")

@@ -1,4 +1,4 @@
-"""A Cluster of three brokers forms one quorum, and it keeps serving while one broker is unavailable."""
+"""Tests that a Cluster of three brokers forms one quorum and keeps serving while one broker is unavailable."""
 
 import signal
 
@@ -23,14 +23,16 @@ def test_several_form_one_cluster(world):
     """The brokers share one cluster id, each partition has three replicas, and the status reports both."""
     cluster = world.ready("Cluster", "main")
     status = cluster["status"]
-    equal([0, 1, 2], [b["id"] for b in status["brokers"]], "brokers")
-    equal(3, status["readyReplicas"], "ready brokers")
+    equal([0, 1, 2], [b["id"] for b in status["brokers"]], "the broker ids")
+    equal(3, status["readyReplicas"], "the number of ready brokers")
     world.await_brokers([0, 1, 2])
     world.until("Cluster", "main", lambda c: sum(b.get("replicas", 0) for b in c["status"]["brokers"]) >= 9, "9 replicas")
     for partition in eventually(lambda: world.places("ledger"), "a client sees the topic"):
-        equal([0, 1, 2], sorted(r["id"] for r in partition["replicas"]), "replicas")
-    equal({"0,1,2"}, {c["metadata"]["annotations"]["dohle.dev/founders"] for c in world.objects("PersistentVolumeClaim")}, "first voters")
-    equal({status["clusterId"]}, {c["metadata"]["annotations"]["dohle.dev/cluster-id"] for c in world.objects("PersistentVolumeClaim")}, "ids")
+        equal([0, 1, 2], sorted(r["id"] for r in partition["replicas"]), "the replicas of a partition")
+    equal({"0,1,2"}, {c["metadata"]["annotations"]["dohle.dev/founders"] for c in world.objects("PersistentVolumeClaim")},
+          "the initial voters")
+    equal({status["clusterId"]}, {c["metadata"]["annotations"]["dohle.dev/cluster-id"] for c in world.objects("PersistentVolumeClaim")},
+          "the cluster ids on the claims")
     world.produce("ledger", range(1000))
     world.await_records("ledger", range(1000))
 
@@ -44,7 +46,8 @@ def test_several_one_killed(world):
     for broker in range(3):
         before = container_status(world, broker)["restartCount"]
         world.signal_broker(signal.SIGKILL, broker=broker)
-        eventually(lambda b=broker, n=before: container_status(world, b)["restartCount"] > n and container_status(world, b)["ready"], f"broker {broker} is back", LONG)
+        eventually(lambda b=broker, n=before: container_status(world, b)["restartCount"] > n and container_status(world, b)["ready"],
+                   f"broker {broker} has restarted and is ready", LONG)
         await_in_sync(world)
     sent = producer.end()
     world.await_records("killed", range(sent))
@@ -68,8 +71,9 @@ def test_several_rolling_restart(world):
     world.until("Cluster", "main", rolled, "Ready with the new configuration", LONG)
     sent = producer.end()
     after = [world.broker_pid(broker=b) for b in range(3)]
-    check(not set(before) & set(after) and None not in after, f"processes {before}, then {after}")
-    check(min(seen) >= 2, f"brokers that were ready at the same time: {min(seen)}")
+    check(not set(before) & set(after) and None not in after,
+          f"not all brokers were restarted: the process ids were {before} and are now {after}")
+    check(min(seen) >= 2, f"only {min(seen)} brokers were ready at some point")
     world.await_records("rolled", range(sent))
     await_in_sync(world)
 
@@ -88,6 +92,6 @@ def test_several_come_back(world):
     world.stop()
     eventually(lambda: all(world.broker_pid(broker=b) is None for b in range(4)), "no broker is left")
     world.start_again()
-    equal(first, world.ready("Cluster", "main", LONG)["status"]["clusterId"], "id of the cluster")
+    equal(first, world.ready("Cluster", "main", LONG)["status"]["clusterId"], "the cluster id")
     await_in_sync(world)
     world.await_records("ledger", range(1000))

@@ -1,4 +1,4 @@
-"""A Topic that omits a field gets a safe default, and removing a field never costs replicas or records."""
+"""Tests that a Topic gets safe defaults for omitted fields, and that removing a field loses no data."""
 
 import re
 
@@ -34,8 +34,10 @@ def _await_replicas(world, name, count):
 
 
 def test_topic_defaults_created_with_the_cluster(world):
-    """The Topic was applied together with three brokers, and the first of them was ready before the others."""
-    equal(3, world.get("Topic", "orders")["status"]["replicas"], "replicas when the Topic is first Ready")
+    """A Topic that is applied together with its Cluster gets three replicas, even if one broker is ready
+    first.
+    """
+    equal(3, world.get("Topic", "orders")["status"]["replicas"], "the number of replicas when the Topic is first Ready")
     _await_replicas(world, "orders", 3)
     _apply(world, "guest", bootstrapServers=world.bootstrap)
     _await_replicas(world, "guest", 3)
@@ -53,7 +55,7 @@ def test_topic_defaults_replicas_follow_the_default_upwards(world):
     world.event("rising", "ReplicasChanged")
     equal(["ReplicasChanged", "ReplicasChanging", "TopicCreated"],
           sorted(e["reason"] for e in world.objects("Event") if e["regarding"]["name"] == "rising"), "the events")
-    equal(100, len(world.consume("rising")), "records")
+    equal(100, len(world.consume("rising")), "the number of records")
 
 
 def test_topic_defaults_removing_fields_loses_nothing(world):
@@ -67,12 +69,12 @@ def test_topic_defaults_removing_fields_loses_nothing(world):
     bare = _apply(world, "lasting")
     equal((4, 3, "Retain", lasting), tuple(bare["status"][key] for key in ("partitions", "replicas", "deletionPolicy", "keptConfig")), "the status")
     equal("RetentionKept", condition(bare)["reason"], "the reason of Ready")
-    contains(world.event("lasting", "RetentionKept"), "set it in spec.config", "the remedy")
+    contains(world.event("lasting", "RetentionKept"), "set it in spec.config", "the advice in the event")
     eventually(lambda: run_admin(world, "describe", "lasting") == lasting, "only segment.ms is removed")
     _await_replicas(world, "lasting", 3)
     world.delete("lasting.yaml")
     world.gone("Topic", "lasting")
-    equal(10, len(world.consume("lasting")), "records after the Topic was deleted")
+    equal(10, len(world.consume("lasting")), "the number of records after the Topic was deleted")
 
 
 def test_topic_defaults_adoption_keeps_retention_until_it_is_lowered(world):

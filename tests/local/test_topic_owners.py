@@ -1,4 +1,7 @@
-"""One Topic manages each Kafka topic. Topics in other namespaces or with other addresses can neither change nor delete it."""
+"""Tests that only one Topic manages each Kafka topic.
+
+Topics in other namespaces or with other addresses can neither change nor delete it.
+"""
 
 import contextlib
 import select
@@ -65,7 +68,7 @@ def _remove(world, name):
 def _check_untouched(world, name):
     equal([2, 2], [len(p["replicas"]) for p in world.places(name)], "the replicas of each partition")
     equal(LONG_RETENTION, run_admin(world, "describe", name), "the configuration")
-    equal(10, len(world.consume(name)), "records")
+    equal(10, len(world.consume(name)), "the number of records")
 
 
 def test_topic_owners_another_namespace_changes_nothing(world):
@@ -97,7 +100,10 @@ def test_topic_owners_simultaneous_topics_have_one_owner(world):
 
 
 def test_topic_owners_an_unreachable_owner_keeps_its_topic(world):
-    """The owner's address stops working and the operator restarts, so only the stored status identifies the owner."""
+    """An owner keeps its topic while its address is unreachable.
+
+    The operator restarts, so only the stored status identifies the owner.
+    """
     with _second_address(world.port) as address:
         world.write("remote.yaml", _tenant("far", "remote", "ledger", address, partitions=2, config=LONG_RETENTION))
         world.ready("Topic", "remote", LONG)

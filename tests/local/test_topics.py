@@ -1,4 +1,4 @@
-"""Topics are created, changed and deleted on one shared cluster. Each scenario has a manifest file of its own."""
+"""Tests Topics that are created, changed and deleted on one cluster. Each scenario has its own manifest file."""
 
 import pytest
 
@@ -20,7 +20,7 @@ def test_topic_partitions_grow(world):
     world.write("growing.yaml", topic("growing", partitions=5))
     world.until("Topic", "growing", lambda t: t["status"].get("partitions") == 5, "5 partitions")
     world.await_partitions("growing", 5)
-    equal(20, len(world.consume("growing")), "records that were there before")
+    equal(20, len(world.consume("growing")), "the number of records after adding partitions")
     contains(world.event("growing", "PartitionsGrown"), "from 2 to 5", "the event")
 
 
@@ -33,7 +33,7 @@ def test_topic_shrinking_is_refused(world):
         since = len(world.operator.lines)
         world.write("firm.yaml", topic("firm", **{"partitions": 3, "topicName": "Firm_Name", **spec}))
         world.said(rf"firm\.yaml:\d+: .*{words}", since=since)
-    equal(3, world.partitions("Firm_Name"), "partitions after all that")
+    equal(3, world.partitions("Firm_Name"), "the number of partitions after the rejected edits")
     world.delete("firm.yaml")
 
 
@@ -55,7 +55,7 @@ def test_topic_deleted_and_made_again(world):
     world.await_partitions("again", 0)
     world.write("again.yaml", topic("again"))
     second = world.ready("Topic", "again")
-    check(first["status"]["topicId"] != second["status"]["topicId"], "the topic has the old id")
+    check(first["status"]["topicId"] != second["status"]["topicId"], "the recreated topic has the old id")
     world.await_partitions("again", 1)
     equal([], world.consume("again"), "the records of the new topic")
 
@@ -66,14 +66,14 @@ def test_topic_retained(world):
     world.produce("kept", range(10))
     world.delete("kept.yaml")
     world.gone("Topic", "kept")
-    equal(10, len(world.consume("kept")), "records after the resource is gone")
+    equal(10, len(world.consume("kept")), "the number of records after the Topic was deleted")
     world.write("kept.yaml", topic("kept", partitions=4, adoptionPolicy="Refuse"))
     contains(world.not_ready("kept", "AdoptionRefused"), "kept", "the condition")
-    equal(1, world.partitions("kept"), "partitions of what it may not touch")
+    equal(1, world.partitions("kept"), "the number of partitions after the refused adoption")
     world.write("kept.yaml", topic("kept", partitions=4))
     world.ready("Topic", "kept")
     world.await_partitions("kept", 4)
-    equal(10, len(world.consume("kept")), "records after it was adopted")
+    equal(10, len(world.consume("kept")), "the number of records after the adoption")
 
 
 def test_topic_second_resource(world):
@@ -86,11 +86,11 @@ def test_topic_second_resource(world):
     world.event("mine-too", "ResourceConflict")
     world.delete("mine-too.yaml")
     world.gone("Topic", "mine-too")
-    equal(2, world.partitions("mine"), "partitions")
+    equal(2, world.partitions("mine"), "the number of partitions")
 
 
 def test_topic_before_its_cluster(world):
-    """A Topic waits for its Cluster, and it can be deleted meanwhile."""
+    """A Topic waits for its Cluster, and it can be deleted while it waits."""
     world.write("early.yaml", topic("early", "nowhere"))
     contains(world.not_ready("early", "ClusterNotFound"), "nowhere", "the condition")
     world.delete("early.yaml")
@@ -105,5 +105,6 @@ def test_topic_many(world):
         return sum(t["metadata"]["name"].startswith("many-") and condition(t).get("status") == "True" for t in world.objects("Topic"))
     eventually(lambda: ready() == 100, "100 topics are Ready")
     world.delete("many.yaml")
-    eventually(lambda: not any(t["metadata"]["name"].startswith("many-") for t in world.objects("Topic")), "they are gone")
+    eventually(lambda: not any(t["metadata"]["name"].startswith("many-") for t in world.objects("Topic")),
+               "all 100 Topics are deleted")
     world.await_partitions("many-000", 0)

@@ -1,4 +1,4 @@
-"""Under a steady skewed load, the traffic of the brokers converges, and then nothing moves any more.
+"""Tests that the brokers' traffic evens out under a steady skewed load, and that no replica moves afterwards.
 
 The traffic of a broker is computed from the client's own counts and from the leaders that a client sees. All
 settings of the Cluster are the defaults.
@@ -37,7 +37,10 @@ def _assignments(world):
 
 
 class SkewedLoad:
-    """Sends the heaviest weights to the partitions of the first broker. `readers` lists indexes of weights for each consumer."""
+    """Produces the heaviest loads to the partitions that the first broker leads.
+
+    `readers` has one list for each consumer, with the indexes of the weights whose partitions it reads.
+    """
 
     def __init__(self, world, brokers, weights, readers=None):
         self.world, self.brokers = world, brokers
@@ -63,7 +66,7 @@ class SkewedLoad:
         return {way: [new - old for old, new in zip(before[way], after[way])] for way in before}
 
     def imbalance(self, counts):
-        """Returns by what fraction the bytes in or out of a broker differ from the mean, at most."""
+        """Returns the largest relative deviation of a broker's incoming or outgoing bytes from the mean."""
         leaders = _leaders(self.world, "busy")
         worst = 0
         for way, of_partitions in counts.items():
@@ -91,7 +94,7 @@ class SkewedLoad:
         self.run_for(QUIET_S - 20)
         after = self.imbalance(self.run_for(20))
         lines = self.world.operator.lines[since if self.world.operator is operator else 0:]
-        equal([], [line for line in lines if "the plan reassigns" in line], "reassignments after the balance")
+        equal([], [line for line in lines if "the plan reassigns" in line], "the reassignments after balancing had finished")
         equal(assignments, _assignments(self.world), "the replicas of each partition")
         check(after <= TOLERANCE, f"a broker's traffic differs from the mean by {after:.0%}")
         print(f"      Nothing moved afterwards, and the imbalance is {after:.1%}.", flush=True)
@@ -103,7 +106,10 @@ def _start(world, weights, replicas):
 
 class TestOneReplica:
     def test_traffic_one_replica(self, world):
-        """Replicas have to move. Consumers read only three partitions, so bytes out differ from bytes in. A spike moves nothing."""
+        """With one replica, balancing has to move replicas, and a short spike afterwards moves nothing.
+
+        The consumers read only three partitions, so the outgoing traffic differs from the incoming traffic.
+        """
         _start(world, WEIGHTS_FOR_THREE, replicas=1)
         with SkewedLoad(world, 3, WEIGHTS_FOR_THREE, readers=[[1, 5, 6], [5, 6], [6]]) as load:
             load.converge()

@@ -1,4 +1,4 @@
-"""Three brokers move to another image and back under load. The feature levels are raised after the soak time."""
+"""Tests an upgrade and a rollback of three brokers under load, and the raising of the feature levels."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from harness.scenario import check, equal
 from local.clients import finish_stream, start_stream
 from local.world import LONG, condition, topic
 
-OLDER, NEWER = "29", "30"  # of metadata.version: of Kafka 4.2, and of the broker's own release
+OLDER, NEWER = "29", "30"  # The metadata.version levels of Kafka 4.2 and of the broker's own release.
 
 pytestmark = pytest.mark.story
 
@@ -20,7 +20,7 @@ def world(module_world):
 
 
 def _cluster(world, soak, **more):
-    # The cluster is made as one of an older release was.
+    # The cluster starts with the feature levels of an older release.
     return world.cluster(brokers=3, config={"dohle.release.version": "4.2"}, upgrade={"soakSeconds": soak}, **more)
 
 
@@ -43,7 +43,7 @@ def test_upgrades_soak(world):
     def waits(cluster):
         return any(step["object"] == "Feature/metadata.version" and "it soaks until" in step.get("blockedBy", "") for step in cluster["status"].get("plan", []))
     cluster = world.until("Cluster", "main", waits, "it soaks", LONG)
-    equal("True", condition(cluster).get("status"), "Ready")
+    equal("True", condition(cluster).get("status"), "the Ready condition")
     equal(OLDER, _level(world), "metadata.version")
 
 
@@ -57,14 +57,15 @@ def test_upgrades_there_and_back(world):
     world.until("Cluster", "main", lambda c: c["status"]["upgrade"].get("image") == "dohle-broker:other", "the other image", LONG)
     world.ready("Cluster", "main", LONG)
     other = _processes(world)
-    check(None not in other and not set(before) & set(other), f"processes {before}, then {other}")
+    check(None not in other and not set(before) & set(other),
+          f"not all brokers were restarted: the process ids were {before} and are now {other}")
     world.write("cluster.yaml", _cluster(world, 3600, image=first["image"]))
     world.until("Cluster", "main", lambda c: c["status"]["upgrade"].get("image") == first["image"], "the first image", LONG)
     world.ready("Cluster", "main", LONG)
     equal(OLDER, _level(world), "metadata.version")
-    equal(["dohle-broker:other", first["image"]], [i["image"] for i in _upgrade(world)["images"]], "images that ran")
+    equal(["dohle-broker:other", first["image"]], [i["image"] for i in _upgrade(world)["images"]], "the history of images")
     finish_stream(world, stream, "editions", 6)
-    equal(100, len(world.consume("books")), "records of before")
+    equal(100, len(world.consume("books")), "the number of records from before the upgrade")
 
 
 def test_upgrades_raise_levels(world):
@@ -76,5 +77,5 @@ def test_upgrades_raise_levels(world):
     check(f"metadata.version {OLDER} to {NEWER}: 3 brokers run " in note, note)
     world.until("Cluster", "main", lambda c: "levelsOf" in c["status"]["upgrade"] and "plan" not in c["status"], "nothing is left to do", LONG)
     world.ready("Cluster", "main", LONG)
-    equal(before, _processes(world), "processes; an image that isn't named any more goes on")
-    equal(100, len(world.consume("books")), "records")
+    equal(before, _processes(world), "the process ids after spec.image was removed, which must not restart a broker")
+    equal(100, len(world.consume("books")), "the number of records")

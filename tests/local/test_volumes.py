@@ -1,4 +1,4 @@
-"""Volumes grow in place, and they are replaced for another class or a smaller size. No acknowledged record is lost."""
+"""Tests that volumes grow in place, and are replaced for another class or a smaller size without data loss."""
 
 import json
 
@@ -38,7 +38,7 @@ def test_volumes_grow(world):
         world.until("PersistentVolumeClaim", name, lambda c: c["status"]["capacity"]["storage"] == "12Mi", "the new capacity", LONG)
     world.ready("Cluster", "main", LONG)
     world.said("GrowVolume PersistentVolumeClaim/data-main-2: it grows from 10Mi to 12Mi, as is asked", LONG)
-    equal(before, _processes(world), "processes")
+    equal(before, _processes(world), "the process ids of the brokers")
 
 
 def test_volumes_grow_when_full(world):
@@ -50,22 +50,22 @@ def test_volumes_grow_when_full(world):
     world.produce("ledger", [line] * 11_000)
     for name in CLAIMS:
         claim = world.until("PersistentVolumeClaim", name, lambda c: _asks(c) == "15Mi", "a step of 25 %", LONG)
-        equal("12Mi", claim["metadata"]["annotations"]["dohle.dev/size"], "what the spec asks")
-        equal("15Mi", claim["metadata"]["annotations"]["dohle.dev/grown"], "what it has grown to")
+        equal("12Mi", claim["metadata"]["annotations"]["dohle.dev/size"], "the annotation with the size in the spec")
+        equal("15Mi", claim["metadata"]["annotations"]["dohle.dev/grown"], "the annotation with the grown size")
     check("more than 80 %: it grows from 12Mi to 15Mi, 18Mi at most" in world.event("main", "GrowVolume", LONG) or
-          world.said("% full .* it grows from 12Mi to 15Mi, 18Mi at most", LONG), "an event with the figures")
+          world.said("% full .* it grows from 12Mi to 15Mi, 18Mi at most", LONG), "no event reports the usage and the sizes")
     world.produce("ledger", [line] * 5_000)
     world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == "VolumeFull", "VolumeFull", LONG)
-    equal(["18Mi"] * 3, [_asks(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "what claims ask for")
+    equal(["18Mi"] * 3, [_asks(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "the requested sizes of the claims")
     message = condition(world.get("Cluster", "main"), "Degraded")["message"]
     check("has reached its limit of 18Mi: raise autoGrow.maxSize, or keep less" in message, message)
-    equal("True", condition(world.get("Cluster", "main")).get("status"), "Ready")
-    equal(16_000, len(world.consume("ledger")), "records")
-    # What was grown stays without the permission to grow more.
+    equal("True", condition(world.get("Cluster", "main")).get("status"), "the Ready condition")
+    equal(16_000, len(world.consume("ledger")), "the number of records")
+    # The volumes keep their grown size after autoGrow is removed.
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("12Mi")))
     world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("status") == "False", "not degraded any more", LONG)
-    equal(["18Mi"] * 3, [_asks(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "what claims ask for")
-    equal(before, _processes(world), "processes")
+    equal(["18Mi"] * 3, [_asks(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "the requested sizes of the claims")
+    equal(before, _processes(world), "the process ids of the brokers")
 
 
 def _uids(world):
@@ -91,16 +91,16 @@ def test_volumes_another_class(world):
         most.append(_away(world))
         claims = [world.get("PersistentVolumeClaim", name) for name in CLAIMS]
         return all(c is not None and c["spec"].get("storageClassName") == "fast" for c in claims)
-    eventually(renewed, "all claims are of the new class", 3 * LONG, 0.1)
-    equal(1, max(most), "brokers away at the same time")
+    eventually(renewed, "all claims have the new storage class", 3 * LONG, 0.1)
+    equal(1, max(most), "the largest number of brokers that were unavailable together")
     world.ready("Cluster", "main", LONG)
-    check(not set(before) & set(_uids(world)), "the same claims as before")
+    check(not set(before) & set(_uids(world)), "some claims were not replaced")
     for broker in range(3):
         world.said(f"MoveReplicas Broker/{broker}: volume data is of storage class none and shall be of fast: ", LONG, since)
-    equal(["64Mi"] * 3, [_asks(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "what claims ask for")
-    equal(first, world.get("Cluster", "main")["status"]["clusterId"], "id of the cluster")
+    equal(["64Mi"] * 3, [_asks(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "the requested sizes of the claims")
+    equal(first, world.get("Cluster", "main")["status"]["clusterId"], "the cluster id")
     finish_stream(world, stream, "moved", 6)
-    equal(16_000, len(world.consume("ledger")), "records of before")
+    equal(16_000, len(world.consume("ledger")), "the number of records from before the replacement")
 
     def complete():
         topics = json.loads(world.kcat("-L", "-J")[1])["topics"]
@@ -116,5 +116,5 @@ def test_volumes_taken_back(world):
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("64Mi", storageClassName="fast")))
     world.said(f"Uncordon Broker/{broker}", LONG, since)
     world.ready("Cluster", "main", LONG)
-    equal(["64Mi"] * 3, [_asks(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "what claims ask for")
-    equal(16_000, len(world.consume("ledger")), "records of before")
+    equal(["64Mi"] * 3, [_asks(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "the requested sizes of the claims")
+    equal(16_000, len(world.consume("ledger")), "the number of records from before the change")

@@ -1,4 +1,7 @@
-"""A directory of manifests with the operator that runs it. Tests observe it as a user does: through files, output, commands and clients."""
+"""Provides World, which is a directory of manifests together with the operator that applies them.
+
+Tests observe a World as a user does, through files, output, commands and clients.
+"""
 
 import contextlib
 import json
@@ -46,7 +49,7 @@ class World:
         self.operator = None
         self.directory.mkdir(parents=True)
 
-    # --- files
+    # The following methods manage the manifest files.
 
     def cluster(self, name="main", deletion="Retain", **spec):
         storage = {"volumes": [{"name": "data", "size": "1Gi"}], "deletionPolicy": deletion}
@@ -64,7 +67,7 @@ class World:
         """Deletes all resources that a manifest describes, and removes the manifest."""
         self.command("delete", self.directory / name)
 
-    # --- the operator
+    # The following methods control the operator.
 
     def start(self, *flags):
         self.operator = Child([executable(), "--local", self.directory, "--plain", "--metrics-port", "0", *flags], self.log)
@@ -104,10 +107,10 @@ class World:
 
     def command(self, *words, ok=True):
         code, out, err = run([executable(), *words, "--local", self.directory], check=False)
-        check((code == 0) == ok, f"{words}: exit code {code}\n{out}{err}")
+        check((code == 0) == ok, f"{words} exited with the unexpected code {code}\n{out}{err}")
         return out + err
 
-    # --- what there is
+    # The following methods observe the resources, the processes and the metrics.
 
     def page(self, path, host=None):
         address = host or (self.state / "http-address").read_text()
@@ -144,13 +147,13 @@ class World:
         return condition(self.until(kind, name, lambda t: condition(t).get("reason") == reason, f"Ready is False: {reason}", timeout_s))["message"]
 
     def gone(self, kind, name, timeout_s=SOON):
-        eventually(lambda: self.get(kind, name) is None, f"{kind} {name} is gone", timeout_s)
+        eventually(lambda: self.get(kind, name) is None, f"{kind} {name} is deleted", timeout_s)
 
     def event(self, name, reason, timeout_s=SOON):
         """Waits for an event about the object `name`, and returns its note."""
         def found():
             return next((e["note"] for e in self.objects("Event") if e["regarding"]["name"] == name and e["reason"] == reason), None)
-        return eventually(found, f"an event {reason} of {name}", timeout_s)
+        return eventually(found, f"an event {reason} is recorded for {name}", timeout_s)
 
     def broker_pid(self, cluster="main", broker=0):
         return self.node_pid(f"{cluster}-broker-{broker}")
@@ -163,7 +166,7 @@ class World:
         return self.signal_node(number, f"{cluster}-broker-{broker}")
 
     def signal_node(self, number, pod):
-        pid = eventually(lambda: self.node_pid(pod), f"the process of {pod}", SOON)
+        pid = eventually(lambda: self.node_pid(pod), f"the process of {pod} runs", SOON)
         os.kill(pid, number)
         return pid
 
@@ -176,14 +179,14 @@ class World:
                 found.append(float(match.group(2)))
         return sum(found) if found else None
 
-    # --- clients
+    # The following methods act as Kafka clients.
 
     @property
     def bootstrap(self):
         return f"localhost:{self.port}"
 
     def answering(self):
-        eventually(lambda: answers(self.port), "the cluster answers", SOON)
+        eventually(lambda: answers(self.port), "the cluster responds to requests", SOON)
 
     def kcat(self, *words, stdin=None, check=True):
         return run([packages.command("kcat", "kcat"), "-b", self.bootstrap, "-m", round(20 * PATIENCE), *words], timeout_s=LONG, stdin=stdin, check=check)
@@ -198,7 +201,7 @@ class World:
 
     def places(self, name):
         """Returns the partitions of a topic as some broker reports them, or an empty list if it does not know the topic."""
-        # Of all topics: one that is asked for by name is made.
+        # List all topics, because a request for a topic by name would create it automatically.
         found = [t for t in json.loads(self.kcat("-L", "-J")[1])["topics"] if t["topic"] == name and "error" not in t]
         return found[0]["partitions"] if found else []
 
@@ -206,7 +209,10 @@ class World:
         return len(self.places(name))
 
     def await_partitions(self, name, count):
-        """Waits until a client sees that many partitions. A broker can learn of a change later than the operator."""
+        """Waits until a client sees `count` partitions.
+
+        A broker can learn of a change later than the operator.
+        """
         def seen():
             equal(count, self.partitions(name), f"the partitions of {name}")
             return True
@@ -215,7 +221,9 @@ class World:
     def await_records(self, name, values):
         """Waits until the topic holds exactly these values, in any order.
 
-        A single read can end early: a new leader shows the last records only after its followers have fetched from it."""
+        A single read can end early, because a new leader exposes the last records only after its followers
+        have fetched from it.
+        """
         expected = sorted(map(str, values))
 
         def complete():
