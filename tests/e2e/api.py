@@ -1,4 +1,4 @@
-"""Reads from an API server: for polling, where starting kubectl each time would be most of the load."""
+"""Reads objects directly from the API server, because starting kubectl for every poll is too expensive."""
 
 import http.client
 import json
@@ -20,18 +20,18 @@ GROUPS = {
 
 
 class Api:
-    """The API server of a lab, from inside its network, with the administrator's certificate."""
+    """Reads from a lab's API server as the administrator. It must be used inside the lab's network namespace."""
 
     def __init__(self, pki):
         self._context = ssl.create_default_context(cafile=pki / "ca.crt")
         self._context.load_cert_chain(pki / "admin.crt", pki / "admin.key")
 
     def get(self, kind, name, namespace=None):
-        """The object, or None if it isn't there."""
+        """Returns the object, or None if it does not exist."""
         return self._ask(self._path(kind, namespace) + "/" + name)
 
     def list(self, kind, namespace=None, selector=""):
-        """Objects; of all namespaces if none is given; [] if the kind isn't served."""
+        """Returns the matching objects of one namespace or of all. Returns [] if the kind is not served."""
         path = self._path(kind, namespace) + (f"?labelSelector={selector}" if selector else "")
         found = self._ask(path)
         return found["items"] if found else []
@@ -47,7 +47,11 @@ class Api:
         return f"/{GROUPS[kind]}" + (f"/namespaces/{namespace}" if namespace else "") + f"/{kind}"
 
     def _ask(self, path, parse=True):
-        """Whoever polls asks again after a Failure: a server under load may take its time, or say no for a moment."""
+        """Sends a GET request and returns the body, or None for status 404.
+
+        Other errors raise Failure, so that eventually() retries them. A loaded server can time out or briefly
+        reject requests.
+        """
         connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=self._context, timeout=deadlines.REQUEST)
         try:
             connection.request("GET", path)

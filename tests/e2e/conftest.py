@@ -1,4 +1,4 @@
-"""The fixtures of the end-to-end suite. All tests share one Kubernetes, which the first test starts.
+"""Defines the fixtures of the end-to-end suite. All tests share one Kubernetes, which the first test starts.
 
 The modules run in alphabetical order. test_charts.py is meant to run before the operator is installed, and
 test_uninstall.py must run last, because it removes the operator and the quickstart.
@@ -20,7 +20,7 @@ IMAGES = [ROOT / f"build/image/{program}.tar" for program in ("dohle-broker", "d
 
 @pytest.fixture(scope="package")
 def world(request):
-    """A Kubernetes that has Dohle's images. The tests run inside its network namespace."""
+    """Yields a World whose Kubernetes has Dohle's images. The tests run inside its network namespace."""
     for path in (*IMAGES, PLUGIN):
         check(path.exists(), f"{path.relative_to(ROOT)} does not exist. Run `make e2e`, which builds it.")
     config = request.config

@@ -1,6 +1,7 @@
-"""How long a test waits before it gives up, in seconds.
+"""Defines the timeouts of the end-to-end tests, in seconds.
 
-A deadline only detects a hang, so it is long enough for a heavily loaded machine. docs/performance.md has the real durations.
+A timeout only detects a hang, so it is long enough for a heavily loaded machine. docs/performance.md has the
+real durations.
 """
 
 HELM = 480  # Helm installs, upgrades, tests or uninstalls a release and waits for its Pods.

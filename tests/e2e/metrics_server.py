@@ -1,4 +1,4 @@
-"""What stands in for metrics-server: it says of every pod that a selector finds the usage that the scenario wants it to have."""
+"""Replaces metrics-server with a fake that reports the same configurable CPU usage for every Pod."""
 
 import contextlib
 import datetime
@@ -14,16 +14,16 @@ from harness.scenario import eventually
 _GROUP = "metrics.k8s.io/v1beta1"
 _NAME = "metrics-stand-in"
 _PLACE = "kube-system"
-_HOST = "10.245.0.254"  # of the lab: as the API server's
+_HOST = "10.245.0.254"  # The lab's address, which the API server also uses.
 
 
 class MetricsServer:
-    """A context: the API server serves metrics.k8s.io, by this process, as long as it lasts."""
+    """Serves the metrics.k8s.io API from this process for the duration of a `with` block."""
 
     def __init__(self, world):
         self.world = world
-        self.cpu_m = 0  # of each pod; may be changed at any moment
-        self.found = {}  # {selector: names of the pods that it found last}
+        self.cpu_m = 0  # The CPU usage of each container in millicores. It may be changed at any time.
+        self.found = {}  # Maps each label selector to the names of the Pods that it matched most recently.
         self._exit = contextlib.ExitStack()
 
     def __enter__(self):
@@ -36,7 +36,8 @@ class MetricsServer:
             server.socket = context.wrap_socket(server.socket, server_side=True)
             threading.Thread(target=server.serve_forever, daemon=True).start()
             self._exit.callback(server.shutdown)
-            # Where an API isn't available no namespace can be deleted: it goes before the server does.
+            # Unregister the API before the server stops, because an unavailable API blocks the deletion of
+            # namespaces.
             self._exit.callback(self._withdraw)
             self.world.apply(_objects(server.server_port), _PLACE)
             eventually(lambda: self.world.kubectl("get", "--raw", f"/apis/{_GROUP}/namespaces/{_PLACE}/pods", check=False)[0] == 0,
@@ -52,7 +53,7 @@ class MetricsServer:
         self.world.kubectl("delete", "-n", _PLACE, f"service/{_NAME}", f"endpointslice/{_NAME}", "--ignore-not-found")
 
     def answer(self, path):
-        """The body for a path with its query; None: not found."""
+        """Returns the response body for a path with its query string, or None if the path is unknown."""
         url = urllib.parse.urlsplit(path)
         words = url.path.strip("/").split("/")
         if words == ["apis", *_GROUP.split("/")]:

@@ -1,4 +1,4 @@
-"""The command-line options of the end-to-end suite.
+"""Defines the command-line options of the end-to-end suite.
 
 pytest.ini loads this module as a plugin, because pytest parses the command line before it finds conftest.py.
 """

@@ -18,7 +18,8 @@ VARIANTS = {
 
 def test_install_lint(world):
     for chart in (CHART, CLUSTER_CHART):
-        contains(world.helm("lint", "--strict", chart), "1 chart(s) linted, 0 chart(s) failed", f"helm lint {chart.name}")
+        contains(world.helm("lint", "--strict", chart), "1 chart(s) linted, 0 chart(s) failed",
+                 f"the output of `helm lint {chart.name}`")
 
 
 def test_install_generated_is_up_to_date(world):
@@ -29,11 +30,11 @@ def test_install_values_are_checked(world):
     for bad, place in ((["--set", "replicas=many"], "replicas"), (["--set", "replica=2"], "replica"),
                        (["--set", "monitoring.rules.enabled=perhaps"], "enabled")):
         code, _, err = run(["helm", "template", "x", CHART, *bad], check=False)
-        check(code != 0, f"helm template took {bad}")
-        contains(err, place, f"the refusal of {bad}")
+        check(code != 0, f"helm template accepted the invalid values {bad}")
+        contains(err, place, f"the error for {bad}")
     for bad in ("spec.brokerz=3", "topics.orders.partition=3", "topics.orders.cluster=other", "spec.config.log.retention.ms=1"):
         code, _, _ = run(["helm", "template", "x", CLUSTER_CHART, "--set", bad], check=False)
-        check(code != 0, f"helm template took {bad}")
+        check(code != 0, f"helm template accepted the invalid value {bad}")
 
 
 def test_install_templates_are_accepted(world):
@@ -41,12 +42,13 @@ def test_install_templates_are_accepted(world):
     world.namespace(OPERATOR_NAMESPACE)
     for name, values in VARIANTS.items():
         text = world.helm("template", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, *values)
-        check("monitoring.coreos.com" not in text, f"{name}: monitoring though nothing serves its API")
+        check("monitoring.coreos.com" not in text,
+              f"the variant '{name}' renders monitoring objects although their API is not served")
         world.kubectl("apply", "--dry-run=server", "-f", "-", stdin=text)
 
 
 def test_install_leases(world):
-    """Releases that watch different namespaces don't wait for each other's leader. The names are the operator's (LeaseName)."""
+    """Releases that watch different namespaces use different Leases, named as in the operator's LeaseName."""
     for watch, name in (([], "dohle-operator"), (["--set", "watch.namespaced=true"], "dohle-operator"),
                         (["--set", "watch.namespaced=true", "--set", "watch.namespace=a"], "dohle-operator-a")):
         text = world.helm("template", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--show-only", "templates/lease.yaml", *watch)
@@ -54,7 +56,9 @@ def test_install_leases(world):
 
 
 def test_install_monitoring(world):
-    """What is made when the Prometheus operator's API is there, or when it is asked for."""
+    """The chart renders the monitoring objects if they are enabled, or if the Prometheus operator's API
+    exists.
+    """
     def kinds(*arguments):
         text = world.helm("template", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--show-only", "templates/monitoring.yaml", *arguments)
         return {line.removeprefix("kind: ") for line in text.splitlines() if line.startswith("kind: ")}
@@ -64,8 +68,8 @@ def test_install_monitoring(world):
         expected.add("PrometheusRule")
     if any(files.glob("dashboards/*.json")):
         expected.add("ConfigMap")
-    equal(expected, kinds(*ALL_MONITORING), "asked for")
-    equal(expected, kinds("--api-versions", "monitoring.coreos.com/v1"), "found")
+    equal(expected, kinds(*ALL_MONITORING), "the kinds when monitoring is enabled explicitly")
+    equal(expected, kinds("--api-versions", "monitoring.coreos.com/v1"), "the kinds when the monitoring API is detected")
 
 
 def test_install_manifests_are_accepted(world):
@@ -75,16 +79,16 @@ def test_install_manifests_are_accepted(world):
 
 
 def test_install_crds_are_the_manifests(world):
-    """The chart's detour over Helm's YAML changes nothing."""
+    """The CRDs that Helm renders are identical to those in manifests/crds."""
     for crd in ("clusters.dohle.dev", "topics.dohle.dev"):
         ours, = world.objects((ROOT / f"manifests/crds/{crd}.yaml").read_text())
         text_by_helm = world.helm("template", RELEASE, CHART, "--show-only", "templates/crds.yaml")
         by_helm = next(d for d in world.objects(text_by_helm) if d["metadata"]["name"] == crd)
-        equal(None, _difference(ours["spec"], by_helm["spec"]), f"where the chart's {crd} differs")
+        equal(None, _difference(ours["spec"], by_helm["spec"]), f"the first field in which the chart's {crd} differs")
 
 
 def _difference(a, b, path="spec"):
-    """The path of the first difference, or None."""
+    """Returns the path of the first difference, or None if the values are equal."""
     if isinstance(a, dict) and isinstance(b, dict) and a.keys() == b.keys():
         pairs = [(a[k], b[k], f"{path}.{k}") for k in a]
     elif isinstance(a, list) and isinstance(b, list) and len(a) == len(b):

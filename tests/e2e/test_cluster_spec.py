@@ -92,10 +92,11 @@ def test_spec_omitted_fields(world):
             equal(effective, _applied(world, name, spec, *options)["status"]["effective"], f"the settings after a {mode} apply")
             equal(5, _scale_of(world, name), "the replicas of the scale subresource")
         # The operator has written spec.brokers, but that must not cause a conflict with a later apply.
-        equal(6, _applied(world, name, "  brokers: 6\n", *options)["spec"]["brokers"], "the brokers that are stated again")
+        equal(6, _applied(world, name, "  brokers: 6\n", *options)["spec"]["brokers"],
+              "spec.brokers after the manifest sets it again")
         _applied(world, name, "", *options)
         world.kubectl("scale", f"clusters.dohle.dev/{name}", "-n", PLACE, "--current-replicas=6", "--replicas=7")
-        equal(7, _applied(world, name, "", *options)["spec"]["brokers"], "the brokers after kubectl scale and another apply")
+        equal(7, _applied(world, name, "", *options)["spec"]["brokers"], "spec.brokers after kubectl scale and another apply")
 
 
 def test_spec_omitted_values_of_the_chart(world):

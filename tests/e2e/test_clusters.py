@@ -1,4 +1,7 @@
-"""Clusters of their own, each in a namespace of its own: drift, deletion with Retain and with Delete, the chart dohle-cluster."""
+"""Tests drift, deletion, racks, load balancers and the dohle-cluster chart.
+
+Most tests use their own namespace.
+"""
 
 import json
 
@@ -10,11 +13,11 @@ from harness.scenario import check, contains, equal, eventually
 
 pytestmark = pytest.mark.usefixtures("operator")
 
-BALANCERS = "10.97.0"  # what up.sh has a route for
+BALANCERS = "10.97.0"  # up.sh adds a route for this network.
 
 
 def test_cluster_drift(world, quickstart):
-    """What belongs to the Cluster comes back, what doesn't is left alone."""
+    """The operator restores the objects of a Cluster, and leaves objects that it does not own alone."""
     world.apply([{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "somebodys", "labels": {"dohle.dev/cluster": "quickstart"}}}])
     before = world.api.get("services", "quickstart-bootstrap", NAMESPACE)["metadata"]["uid"]
     world.delete("service", "quickstart-bootstrap")
@@ -22,11 +25,11 @@ def test_cluster_drift(world, quickstart):
     def another():
         found = world.api.get("services", "quickstart-bootstrap", NAMESPACE)
         return found and found["metadata"]["uid"] != before
-    eventually(another, "the Service is made again", deadlines.CHANGE_SEEN)
+    eventually(another, "the Service is recreated", deadlines.CHANGE_SEEN)
     world.kubectl("label", "-n", NAMESPACE, "service/quickstart-bootstrap", "--overwrite", "dohle.dev/cluster=other")
     world.until("services", "quickstart-bootstrap", lambda s: s["metadata"]["labels"]["dohle.dev/cluster"] == "quickstart",
                 "its label is mended", deadlines.CHANGE_SEEN)
-    check(world.api.get("configmaps", "somebodys", NAMESPACE), "what isn't the operator's was deleted")
+    check(world.api.get("configmaps", "somebodys", NAMESPACE), "the operator deleted a ConfigMap that it does not own")
 
 
 def test_cluster_paused(world, quickstart):
@@ -37,12 +40,12 @@ def test_cluster_paused(world, quickstart):
 
 
 def test_cluster_config_without_a_restart(world, quickstart):
-    """What the broker can change while it runs doesn't cost its connections."""
+    """A dynamic setting is applied without restarting the broker."""
     pod = world.broker_pod()
     world.patch("cluster", "quickstart", {"config": {"log.retention.ms": "3600000"}})
     world.until("clusters", "quickstart", lambda c: c["status"].get("observedGeneration") == c["metadata"]["generation"]
                 and c["status"]["phase"] == "Ready", "Ready again", deadlines.CLUSTER_READY)
-    equal(pod["metadata"]["uid"], world.broker_pod()["metadata"]["uid"], "the broker's pod")
+    equal(pod["metadata"]["uid"], world.broker_pod()["metadata"]["uid"], "the UID of the broker's Pod")
 
 
 def test_cluster_config_with_a_restart(world, quickstart):
@@ -53,7 +56,7 @@ def test_cluster_config_with_a_restart(world, quickstart):
 
 
 def test_cluster_deleted_with_retain(world):
-    """It comes back with its identity and its data."""
+    """A Cluster that is recreated has its former id and data."""
     name = "retained"
     world.namespace(name)
     world.apply([cluster("vault"), topic("deeds", "vault", partitions=2)], name)
@@ -64,14 +67,16 @@ def test_cluster_deleted_with_retain(world):
     world.delete("cluster", "vault", name)
     world.gone("pods", "vault-broker-0", name)
     for kind in ("services", "configmaps", "poddisruptionbudgets", "serviceaccounts"):
-        eventually(lambda k=kind: not world.api.list(k, name, "dohle.dev%2Fcluster%3Dvault"), f"no {kind} of the Cluster", deadlines.GONE)
+        eventually(lambda k=kind: not world.api.list(k, name, "dohle.dev%2Fcluster%3Dvault"),
+                   f"the {kind} of the Cluster are deleted", deadlines.GONE)
     check(world.api.get("persistentvolumeclaims", "data-vault-0", name), "the claim was deleted")
 
     world.apply([cluster("vault")], name)
-    equal(first, world.ready("clusters", "vault", deadlines.CLUSTER_READY, name)["status"]["clusterId"], "id of the cluster that came back")
+    equal(first, world.ready("clusters", "vault", deadlines.CLUSTER_READY, name)["status"]["clusterId"],
+          "the id of the recreated cluster")
     world.ready("topics", "deeds", deadlines.TOPIC_READY, name)
     out = world.kcat(world.bootstrap("external", "vault", name), "-C", "-t", "deeds", "-o", "beginning", "-e", "-q")
-    equal(50, len(out.splitlines()), "records that came back")
+    equal(50, len(out.splitlines()), "the number of records in the recreated cluster")
     world.leave(name)
 
 
@@ -81,14 +86,14 @@ def test_cluster_deleted_with_delete(world):
     volumes = {"volumes": [{"name": "data", "size": "1Gi"}, {"name": "more", "size": "1Gi"}], "deletionPolicy": "Delete"}
     world.apply([cluster("scratch", storage=volumes)], name)
     world.ready("clusters", "scratch", deadlines.CLUSTER_READY, name)
-    equal(2, len(world.api.list("persistentvolumeclaims", name)), "claims")
+    equal(2, len(world.api.list("persistentvolumeclaims", name)), "the number of claims")
     world.delete("cluster", "scratch", name)
-    eventually(lambda: not world.api.list("persistentvolumeclaims", name), "the claims are gone", deadlines.GONE)
+    eventually(lambda: not world.api.list("persistentvolumeclaims", name), "the claims are deleted", deadlines.GONE)
     world.leave(name)
 
 
 def test_cluster_namespace_deleted(world):
-    """A namespace with a Cluster and Topics in it can be deleted just so."""
+    """A namespace that contains a Cluster and Topics can be deleted without any preparation."""
     name = "leaving"
     world.namespace(name)
     world.apply([cluster("brief"), topic("a", "brief"), topic("b", "brief", deletionPolicy="Retain"), topic("c", "nowhere")], name)
@@ -104,14 +109,17 @@ def test_cluster_by_chart(world):
     world.ready("clusters", "books", deadlines.CLUSTER_READY, name)
     for topic_name in ("orders", "audit"):
         world.ready("topics", topic_name, deadlines.TOPIC_READY, name)
-    contains(world.helm("test", "books", "-n", name, "--timeout", f"{deadlines.HELM}s"), "Succeeded", "helm test")
+    contains(world.helm("test", "books", "-n", name, "--timeout", f"{deadlines.HELM}s"), "Succeeded", "the output of `helm test`")
     world.helm("uninstall", "books", "-n", name, "--wait", "--timeout", f"{deadlines.HELM}s")
     world.gone("clusters", "books", name)
     world.leave(name)
 
 
 def test_cluster_by_chart_with_autoscaling(world):
-    """Turned on, and applied again after brokers were added: their number stays. Paused, so that none has to run."""
+    """With autoscaling enabled, a Helm upgrade keeps the brokers that were added since the last upgrade.
+
+    The Cluster is paused, so that no broker has to run.
+    """
     name = "by-chart-scaled"
     world.namespace(name)
 
@@ -119,28 +127,33 @@ def test_cluster_by_chart_with_autoscaling(world):
         world.helm("upgrade", "--install", "grown", ROOT / "charts/dohle-cluster", "-n", name, "--set", "spec.paused=true,spec.brokers=3", *words)
         return world.api.get("clusters", "grown", name)["spec"]["brokers"]
     scaled = ("--set", "spec.autoscaling.maxBrokers=6,spec.autoscaling.targetCpuPercent=60")
-    equal(3, apply(), "brokers at first")
-    equal(3, apply(*scaled), "brokers once autoscaling is turned on")
+    equal(3, apply(), "the initial number of brokers")
+    equal(3, apply(*scaled), "the number of brokers after autoscaling is enabled")
     world.kubectl("scale", "clusters.dohle.dev/grown", "-n", name, "--replicas=5")
-    equal(5, apply(*scaled), "brokers that were added")
+    equal(5, apply(*scaled), "the number of brokers after scaling out and upgrading again")
     world.leave(name)
 
 
 def test_cluster_unschedulable(world):
-    """A broker that no node takes: the Cluster says so in its conditions, and gets well when it can."""
+    """A Cluster reports an unschedulable broker in its conditions, and recovers once the broker is scheduled."""
     name = "stuck"
     world.namespace(name)
     world.apply([cluster("picky", nodeSelector={"no": "such-node"})], name)
     told = world.until("clusters", "picky", lambda c: (condition(c, "Ready") or {}).get("status") == "False" and condition(c, "Ready")["message"],
                        "not Ready, with a reason", deadlines.CHANGE_SEEN, name)
-    check(told["status"]["phase"] in ("Pending", "Creating", "Degraded"), f"phase {told['status']['phase']}")
+    check(told["status"]["phase"] in ("Pending", "Creating", "Degraded"),
+          f"the Cluster has the unexpected phase {told['status']['phase']}")
     world.patch("cluster", "picky", {"nodeSelector": None}, name)
     world.ready("clusters", "picky", deadlines.CLUSTER_READY, name)
     world.leave(name)
 
 
 def test_cluster_racks(world):
-    """A broker's rack is its node's label; without the right to read it there is none, which is told, and mended with the right."""
+    """A broker's rack is a label of its node.
+
+    If the operator may not read Nodes, the broker has no rack and the Cluster reports that. The broker gets
+    its rack once the permission is granted.
+    """
     name, label = "racked", "example.com/rack"
     for node in world.lab.nodes:
         world.kubectl("label", "node", node, "--overwrite", f"{label}=rack-of-{node}")
@@ -155,18 +168,22 @@ def test_cluster_racks(world):
                        and condition(c, "Ready")["status"] == "True", "Ready, but RackUnknown", deadlines.CLUSTER_READY, name)
     contains(condition(told, "Degraded")["message"], "may not read Nodes", "the condition")
     address = world.bootstrap("external", "placed", name)
-    equal({"0": None}, world.admin("racks", bootstrap=address), "racks before")
+    equal({"0": None}, world.admin("racks", bootstrap=address), "the racks while the operator may not read Nodes")
 
     may_read_nodes("auto")
     world.until("clusters", "placed", lambda c: c["status"]["phase"] == "Ready", "Ready with a rack", deadlines.POD_BACK + deadlines.CLUSTER_READY, name)
     node = world.broker_pod("placed", 0, name)["spec"]["nodeName"]
     address = world.bootstrap("external", "placed", name)
-    equal({"0": f"rack-of-{node}"}, world.admin("racks", bootstrap=address), "racks")
+    equal({"0": f"rack-of-{node}"}, world.admin("racks", bootstrap=address), "the racks after the permission is granted")
     world.leave(name)
 
 
 def give_balancers(world, namespace, pool):
-    """What a cloud's controller does: each Service that asks for a load balancer is told its address, the next of the pool. Returns {name: address}."""
+    """Acts as a cloud controller and assigns addresses from `pool` to the LoadBalancer Services that lack
+    one.
+
+    Returns {Service name: address}.
+    """
     found = {}
     for service in world.api.list("services", namespace):
         if service["spec"]["type"] != "LoadBalancer":
@@ -182,22 +199,24 @@ def give_balancers(world, namespace, pool):
 
 
 def test_cluster_load_balancers(world):
-    """Brokers wait for their balancers' addresses, and tell them to clients, who reach each broker by its own."""
+    """Brokers wait for their load balancer addresses and advertise them, so clients can reach each broker."""
     name = "balanced"
     world.namespace(name)
     public = {"name": "public", "port": 9095, "type": "loadBalancer"}
     world.apply([cluster("gate", brokers=2, listeners=[{"name": "internal", "port": 9092, "type": "internal"}, public]),
                  topic("visits", "gate", partitions=4)], name)
     world.until("clusters", "gate", lambda c: "has no load balancer yet" in json.dumps(c.get("status", {})), "the status says what is missing", deadlines.CHANGE_SEEN, name)
-    check(not world.api.list("pods", name), "there are Pods that don't know their address")
+    check(not world.api.list("pods", name), "Pods were created before their load balancers had addresses")
     pool = (f"{BALANCERS}.{i}" for i in range(1, 255))
-    eventually(lambda: give_balancers(world, name, pool) and is_ready(world.api.get("clusters", "gate", name)), "Ready", deadlines.CLUSTER_READY)
+    eventually(lambda: give_balancers(world, name, pool) and is_ready(world.api.get("clusters", "gate", name)),
+               "the Cluster is Ready", deadlines.CLUSTER_READY)
     world.ready("topics", "visits", deadlines.TOPIC_READY, name)
     given = give_balancers(world, name, pool)
     address = world.bootstrap("public", "gate", name)
     equal(f"{given['gate-public-bootstrap']}:9095", address, "the bootstrap address in the status")
     told = {b["id"]: b["name"] for b in json.loads(world.kcat(address, "-L", "-J"))["brokers"]}
-    equal({i: f"{given[f'gate-public-{i}']}:9095" for i in range(2)}, told, "brokers that a client is told")
+    equal({i: f"{given[f'gate-public-{i}']}:9095" for i in range(2)}, told, "the advertised addresses of the brokers")
     world.kcat(address, "-P", "-t", "visits", "-X", "acks=all", stdin="".join(f"{i}\n" for i in range(100)))
-    equal(100, len(world.kcat(address, "-C", "-t", "visits", "-o", "beginning", "-e", "-q").splitlines()), "records")
+    equal(100, len(world.kcat(address, "-C", "-t", "visits", "-o", "beginning", "-e", "-q").splitlines()),
+          "the number of records")
     world.leave(name)

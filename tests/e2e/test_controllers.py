@@ -1,4 +1,7 @@
-"""manifests/samples/dedicated-controllers.yaml under load: the controllers vote alone, one is killed, one is kept away, all get smaller volumes."""
+"""Tests manifests/samples/dedicated-controllers.yaml under load.
+
+One controller is killed, one is fenced, and then all of them move to smaller volumes.
+"""
 
 import json
 
@@ -11,7 +14,7 @@ from harness.numbered_producer import NumberedProducer
 from harness.scenario import check, equal, eventually
 
 CLUSTER, TOPIC = "dedicated", "entries"
-PLACE = "controllers"  # the namespace
+PLACE = "controllers"  # The namespace of the Cluster.
 VOTERS = [1000, 1001, 1002]
 
 
@@ -20,25 +23,25 @@ def pod(controller):
 
 
 def claims(world):
-    """{name: uid} of the controllers' claims."""
+    """Returns {name: UID} for the controllers' claims."""
     found = world.api.list("persistentvolumeclaims", PLACE, f"dohle.dev%2Fcluster%3D{CLUSTER}")
     return {c["metadata"]["name"]: c["metadata"]["uid"] for c in found if "-controller-" in c["metadata"]["name"]}
 
 
 def votes(world, timeout_s=deadlines.ROLLED):
-    """Ready, and all three controllers vote. Returns the Cluster."""
+    """Waits until the Cluster is Ready and all three controllers are voters, and returns the Cluster."""
     return world.until("clusters", CLUSTER, lambda c: is_ready(c) and [v["id"] for v in c["status"].get("controllers", []) if v.get("votes")] == VOTERS,
                        f"Ready with the voters {VOTERS}", timeout_s, PLACE)
 
 
 def metadata_is_written(world, name):
-    """A new Topic is made, which takes a majority of the voters."""
+    """Creates a Topic, which succeeds only if a majority of the voters is available."""
     world.topic(name, CLUSTER, PLACE, partitions=2, replicas=3)
 
 
 @pytest.fixture(scope="module")
 def dedicated_cluster(world, all_nodes):
-    """The Cluster of the sample, with an external listener."""
+    """Creates the Cluster of the sample, with an additional external listener."""
     world.namespace(PLACE)
     cluster, topic = world.objects((ROOT / "manifests/samples/dedicated-controllers.yaml").read_text())
     cluster["spec"]["listeners"].append({"name": "external", "port": 9094, "type": "nodePort"})
@@ -63,24 +66,24 @@ def check_records(world, dedicated_cluster):
         nonlocal checked
         checked = True
         sent = producer.end()
-        check(sent > 0, "nothing was sent")
+        check(sent > 0, "the producer sent no records")
         out = world.kcat(world.bootstrap("external", CLUSTER, PLACE), "-C", "-t", TOPIC, "-o", "beginning", "-e", "-q")
-        equal(sorted(map(str, range(sent))), sorted(out.splitlines()), "records")
+        equal(sorted(map(str, range(sent))), sorted(out.splitlines()), "the records")
     yield stop_and_check
     if not checked:
         stop_and_check()
 
 
 def test_controllers_formed(world):
-    """Clients see the brokers alone, and the controllers alone vote."""
+    """Clients see only the brokers, and only the controllers vote."""
     status = world.api.get("clusters", CLUSTER, PLACE)["status"]
-    equal([0, 1, 2], [b["id"] for b in status["brokers"]], "brokers in the status")
+    equal([0, 1, 2], [b["id"] for b in status["brokers"]], "the brokers in the status")
     seen = json.loads(world.inside(f"kcat -b {CLUSTER}-bootstrap.{PLACE}.svc:9092 -L -J"))
-    equal([0, 1, 2], sorted(b["id"] for b in seen["brokers"]), "brokers that a client is told")
+    equal([0, 1, 2], sorted(b["id"] for b in seen["brokers"]), "the brokers in a client's metadata")
 
 
 def test_controllers_active_killed(world):
-    """kill -9, of the active controller's process: another one takes over, and it comes back."""
+    """When the active controller is killed, another one takes over, and the killed one restarts."""
     active = next(c["id"] for c in votes(world)["status"]["controllers"] if c.get("active"))
     before = world.api.get("pods", pod(active), PLACE)
     world.signal(before, before["spec"]["containers"][0]["name"])
@@ -90,7 +93,7 @@ def test_controllers_active_killed(world):
 
 
 def test_controllers_fenced(world):
-    """One of three is stopped by annotation, and comes back when it isn't named any more."""
+    """The fence annotation stops one of three controllers, which restarts when the annotation is removed."""
     fence = f"clusters.dohle.dev/{CLUSTER}", "-n", PLACE, "--overwrite"
     world.kubectl("annotate", *fence, "dohle.dev/fence=1001")
     eventually(lambda: world.api.get("pods", pod(1001), PLACE) is None, "controller 1001 is stopped", deadlines.POD_BACK)
@@ -100,15 +103,15 @@ def test_controllers_fenced(world):
 
 
 def test_controllers_renewed(world):
-    """Smaller volumes: one after the other comes back on a new claim, and votes."""
+    """The controllers move to smaller volumes. Each one returns on a new claim and votes again."""
     before = claims(world)
-    equal(3, len(before), "claims of controllers")
+    equal(3, len(before), "the number of controller claims")
     world.patch("cluster", CLUSTER, {"dedicatedControllers": {"storage": {"size": "5Gi"}}}, PLACE)
 
     def new():
         now = claims(world)
         return len(now) == 3 and not set(before.values()) & set(now.values())
-    eventually(new, "all claims are new", 2 * deadlines.ROLLED)
+    eventually(new, "all claims are replaced", 2 * deadlines.ROLLED)
     votes(world)
     metadata_is_written(world, "after-renewed")
 

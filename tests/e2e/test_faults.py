@@ -1,4 +1,7 @@
-"""What fails: the broker, its pod, its node, the operator, the API server. No record that was acknowledged is lost."""
+"""Tests failures of the broker, its Pod, its node, the operator and the API server.
+
+No acknowledged record may be lost.
+"""
 
 import time
 
@@ -12,7 +15,7 @@ pytestmark = pytest.mark.usefixtures("quickstart")
 
 
 class Producing:
-    """A producer that runs through a fault; at the end every value that was acknowledged is there, once."""
+    """Runs a producer during a fault. check() verifies that every acknowledged value is stored exactly once."""
 
     def __init__(self, world, name):
         self.world, self.topic = world, name
@@ -28,12 +31,13 @@ class Producing:
         self.more(100)
         self.child.send("stop")
         equal(0, self.child.finish(deadlines.POD_BACK), f"the producer's exit code\n{self.child.log_tail()}")
-        # The producer knows the broker's own address; the bootstrap Service has its endpoint back a moment after the Pod is Ready.
-        eventually(lambda: self.world.partitions(self.topic) > 0, "the bootstrap address answers", deadlines.POD_BACK)
+        # The producer connects to the broker directly. The bootstrap Service regains its endpoint only
+        # shortly after the Pod is Ready.
+        eventually(lambda: self.world.partitions(self.topic) > 0, "the bootstrap address responds", deadlines.POD_BACK)
         read = self.world.consume(self.topic)
         lost = set(self.child.lines) - set(read)
-        check(not lost, f"{len(lost)} acknowledged records are lost, as {sorted(lost)[:3]}")
-        equal(len(set(read)), len(read), "records that came twice")
+        check(not lost, f"{len(lost)} acknowledged records are lost, for example {sorted(lost)[:3]}")
+        equal(len(set(read)), len(read), "the number of records, which must not include duplicates")
         self.world.note(f"{len(self.child.lines)} acknowledged, {len(read)} read")
 
 
@@ -47,7 +51,7 @@ def two_operators(world, operator):
 
 @pytest.fixture
 def leader(world, two_operators):
-    """The Pod of the operator's leader, once both replicas are ready."""
+    """Waits until both replicas of the operator are ready, and returns the leader's Pod."""
     eventually(lambda: sum(map(pod_ready, world.operator_pods())) == 2, "two replicas are ready", deadlines.POD_BACK)
     return eventually(world.leader, "a replica is the leader", deadlines.POD_BACK)
 
@@ -57,25 +61,28 @@ def test_fault_broker_killed(world):
     pod = world.broker_pod()
     world.signal(pod, "broker")
     back = world.broker_ready(unlike=pod)
-    equal(pod["metadata"]["uid"], back["metadata"]["uid"], "the pod whose container was killed")
+    equal(pod["metadata"]["uid"], back["metadata"]["uid"], "the UID of the Pod whose container was killed")
     producing.check()
     world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
 
 
 def test_fault_pod_deleted(world):
-    """Somebody deletes the pod: another one comes, on the same volume."""
+    """A deleted Pod is recreated with the same volume."""
     producing = Producing(world, "evicted")
     pod = world.broker_pod()
     claim = world.api.get("persistentvolumeclaims", "data-quickstart-0", NAMESPACE)["spec"]["volumeName"]
     world.delete("pod", pod["metadata"]["name"], wait=False)
     back = world.broker_ready(unlike=pod)
-    check(back["metadata"]["uid"] != pod["metadata"]["uid"], "the pod is the old one")
+    check(back["metadata"]["uid"] != pod["metadata"]["uid"], "the Pod was not recreated")
     equal(claim, world.api.get("persistentvolumeclaims", "data-quickstart-0", NAMESPACE)["spec"]["volumeName"], "the volume")
     producing.check()
 
 
 def test_fault_node_drained(world):
-    """The volume can't leave its node: the broker waits for it, the Cluster says so, and it is back when the node is."""
+    """A local volume ties the broker to its drained node.
+
+    The Cluster is not Ready until the node is uncordoned.
+    """
     producing = Producing(world, "drained")
     pod = world.broker_pod()
     node = pod["spec"]["nodeName"]
@@ -92,7 +99,7 @@ def test_fault_node_drained(world):
 
 
 def test_fault_leader_killed(world, leader):
-    """Whoever leads then (the other replica, or the same again) works within seconds."""
+    """After the leader is killed, the other replica or the restarted one resumes reconciling."""
     started = time.monotonic()
     world.signal(leader, "operator")
     world.apply([topic("after-the-leader")])
@@ -103,7 +110,7 @@ def test_fault_leader_killed(world, leader):
 
 
 def test_fault_leader_hangs(world, leader):
-    """A leader that stops in its tracks is replaced; when it goes on it isn't leader any more, and nothing is done twice."""
+    """A suspended leader is replaced, and it does not regain the leadership when it resumes."""
     name = leader["metadata"]["name"]
     started = time.monotonic()
     world.signal(leader, "operator", "SIGSTOP")
@@ -114,13 +121,15 @@ def test_fault_leader_hangs(world, leader):
     finally:
         world.signal(leader, "operator", "SIGCONT")
     world.topic("with-the-hung-one")
-    again = eventually(world.leader, "somebody leads", deadlines.TAKE_OVER)
-    check(again["metadata"]["name"] != name, "the one that hung leads again")
+    again = eventually(world.leader, "a replica is the leader", deadlines.TAKE_OVER)
+    check(again["metadata"]["name"] != name, "the replica that was suspended is the leader again")
     world.until("pods", name, pod_ready, "Ready again", deadlines.POD_BACK, OPERATOR_NAMESPACE)
 
 
 def test_fault_api_server_restarts(world, leader):
-    """The data goes on; the operator comes back by itself and isn't restarted."""
+    """Clients are not affected by a restart of the API server, and the operator reconnects without
+    restarting.
+    """
     producing = Producing(world, "without-api")
     broker, operators = world.broker_pod(), world.operator_pods()
     world.lab.restart("kube-apiserver", "KILL")
@@ -128,17 +137,18 @@ def test_fault_api_server_restarts(world, leader):
     eventually(world.api.is_up, "the API server is back", deadlines.POD_BACK)
     world.topic("after-the-api-server")
     producing.check()
-    equal(incarnation(broker), incarnation(world.broker_pod()), "the broker's pod")
-    equal(sorted(map(incarnation, operators)), sorted(map(incarnation, world.operator_pods())), "the operator's pods")
+    equal(incarnation(broker), incarnation(world.broker_pod()), "the broker's Pod and container")
+    equal(sorted(map(incarnation, operators)), sorted(map(incarnation, world.operator_pods())),
+          "the operator's Pods and containers")
 
 
 def test_fault_operator_away(world, leader):
-    """Without the operator clusters go on; what changed meanwhile is done when it is back."""
+    """Clusters keep serving without the operator, which applies the pending changes when it returns."""
     producing = Producing(world, "without-operator")
     world.kubectl("scale", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--replicas=0")
-    eventually(world.no_operator_left, "the operator is gone", deadlines.GONE)
+    eventually(world.no_operator_left, "all Pods of the operator are deleted", deadlines.GONE)
     equal([], [name for lease in world.api.list("leases", OPERATOR_NAMESPACE) if (name := lease["spec"].get("holderIdentity"))],
-          "who has stopped and holds the Lease")
+          "the holders of the Lease after the operator has stopped")
     world.patch("topic", "without-operator", {"partitions": 4})
     producing.more(100)
     world.kubectl("scale", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--replicas=2")

@@ -1,10 +1,10 @@
-"""The broker's image on a real kubelet, without the operator: read-only root, not root, data on a claim."""
+"""Tests the broker's image without the operator, as a non-root user with a read-only root and a claim."""
 
 from e2e import deadlines
 from e2e.world import VERSION, incarnation, pod_ready
 from harness.scenario import equal
 
-NAME = "bare"  # the namespace, and all in it
+NAME = "bare"  # The name of the namespace and of all objects in it.
 CLAIM = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": NAME},
          "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "100Mi"}}}}
 
@@ -35,5 +35,5 @@ def test_image_of_the_broker(world):
     world.until("pods", NAME, lambda p: pod_ready(p) and incarnation(p) != incarnation(first), "Ready after kill -9",
                 deadlines.POD_BACK, NAME)
     out = world.kcat(address, "-C", "-t", "letters", "-o", "beginning", "-e", "-q")
-    equal(sorted(map(str, range(1000))), sorted(out.split()), "records after kill -9")
+    equal(sorted(map(str, range(1000))), sorted(out.split()), "the records after SIGKILL")
     world.leave(NAME)

@@ -12,16 +12,16 @@ pytestmark = pytest.mark.usefixtures("operator")
 @pytest.mark.ci
 def test_install_by_helm(world):
     pods = world.operator_pods()
-    equal(1, len(pods), "pods of the operator")
+    equal(1, len(pods), "the number of operator Pods")
     security = pods[0]["spec"]["securityContext"]
-    equal((True, 65532), (security["runAsNonRoot"], security["runAsUser"]), "who the operator runs as")
+    equal((True, 65532), (security["runAsNonRoot"], security["runAsUser"]), "runAsNonRoot and runAsUser of the operator")
     for crd in ("clusters.dohle.dev", "topics.dohle.dev"):
         made = world.api.get("customresourcedefinitions", crd)
-        equal("keep", made["metadata"]["annotations"]["helm.sh/resource-policy"], f"policy of {crd}")
+        equal("keep", made["metadata"]["annotations"]["helm.sh/resource-policy"], f"the Helm resource policy of {crd}")
 
 
 def test_install_least_rights(world):
-    """The operator has the permissions that it needs, but no access to Secrets, RBAC objects or unrelated resources."""
+    """The operator has the permissions that it needs, but no access to Secrets, RBAC or unrelated resources."""
     account = f"system:serviceaccount:{OPERATOR_NAMESPACE}:{OPERATOR}"
 
     def can(*what):
@@ -29,16 +29,17 @@ def test_install_least_rights(world):
     for words in ("get secrets", "list secrets", "create pods --subresource=exec", "get pods --subresource=log", "delete namespaces",
                   "create roles", "create clusters.dohle.dev", "delete topics.dohle.dev", "list leases.coordination.k8s.io", "delete nodes", "list nodes",
                   "watch nodes", "update customresourcedefinitions"):
-        check(not can(*words.split()), f"the operator may {words}")
+        check(not can(*words.split()), f"the operator has the unnecessary permission to {words}")
     for words in ("patch pods", "watch topics.dohle.dev", "patch clusters.dohle.dev --subresource=status", "get nodes"):
-        check(can(*words.split()), f"the operator may not {words}")
+        check(can(*words.split()), f"the operator lacks the permission to {words}")
 
 
 def test_install_helm_test(world):
-    contains(world.helm("test", RELEASE, "-n", OPERATOR_NAMESPACE, "--timeout", f"{deadlines.HELM}s"), "Succeeded", "helm test")
+    contains(world.helm("test", RELEASE, "-n", OPERATOR_NAMESPACE, "--timeout", f"{deadlines.HELM}s"), "Succeeded",
+             "the output of `helm test`")
 
 
 def test_install_probes(world):
-    """Liveness and readiness are answered on the port of the metrics."""
-    pod = eventually(lambda: world.api.list("pods", OPERATOR_NAMESPACE, OPERATOR_SELECTOR), "a pod of the operator")[0]
+    """The operator serves metrics on the port that its liveness and readiness probes use."""
+    pod = eventually(lambda: world.api.list("pods", OPERATOR_NAMESPACE, OPERATOR_SELECTOR), "a Pod of the operator exists")[0]
     check(world.scrape(pod["status"]["podIP"]), "the operator has no metrics")

@@ -1,8 +1,8 @@
-"""The life of the quickstart under continuous load.
+"""Tests the life cycle of the quickstart under continuous load.
 
-The Cluster grows from one broker to three and then five, rebalances a skewed load, adds partitions by autoscaling,
-loses a broker and shrinks to three brokers again. Throughout, a consumer with default settings reads every record, the
-published lag agrees with the clients' own counts, and the Cluster stays Ready.
+The Cluster grows from one broker to three and then five, rebalances a skewed load, adds partitions by
+autoscaling, loses a broker and shrinks to three brokers again. Throughout, a consumer with default settings
+reads every record, the published lag agrees with the clients' own counts, and the Cluster stays Ready.
 """
 
 import collections
@@ -26,7 +26,7 @@ ACTIVE_GROUP = "shoppers"
 STOPPED_GROUP = "auditors"  # This group reads the first records and then stops, so its lag grows all the time.
 FIRST_RECORDS = 10
 EVEN_LOAD = {"clicks": [20] * 6}
-TOLERANCE = 0.1  # This is the default of spec.balance.tolerancePercent.
+TOLERANCE = 0.1  # The default of spec.balance.tolerancePercent.
 MOST_EVENTS = 5 * 7  # The scenario consists of seven operations.
 METADATA_REFRESH_S = 300  # A consumer with default settings may take this long to find new partitions.
 # A published lag may be this old, because it is measured periodically and survives a change of leader.
@@ -34,7 +34,7 @@ LAG_AGE_S = 15
 
 
 class Story:
-    """Holds the clients and the observers that run through all chapters."""
+    """Holds the clients and the observers that run through all steps of the scenario."""
 
     def __init__(self, world):
         self.world = world
@@ -133,7 +133,10 @@ def scale_out(story):
 
 
 def rebalance_a_skewed_load(story):
-    """One broker leads two of the six partitions. Both become hot, and two others become cool."""
+    """Skews the load and waits until the operator has balanced it.
+
+    One broker leads two of the six partitions, and both get a high rate. Two other partitions get a low rate.
+    """
     def leaders():
         return [p["leader"] for p in sorted(story.partitions("clicks"), key=lambda p: p["partition"])]
     before = leaders()
@@ -163,14 +166,15 @@ def add_partitions_by_autoscaling(story):
 
 
 def stop_a_broker(story):
-    """Broker 0 once held the only copy of everything."""
+    """Stops and restarts broker 0, which once held the only copy of all data."""
     world = story.world
     with StatusWatch(story.cluster) as watch:
         world.dohle("fence", CLUSTER, "0", namespace=NAMESPACE)
         world.gone("pods", f"{CLUSTER}-broker-0", NAMESPACE)
         read = story.counts()["topics"]["clicks"]["read"]
         eventually(lambda: story.counts()["topics"]["clicks"]["read"] > read + 500, "the consumer continues", deadlines.POD_BACK)
-        equal(1, len(world.admin("consume", "clicks", "newcomers", "1", bootstrap=story.bootstrap())), "records that a new group reads")
+        equal(1, len(world.admin("consume", "clicks", "newcomers", "1", bootstrap=story.bootstrap())),
+              "the number of records that a new group reads")
         world.dohle("unfence", CLUSTER, "0", namespace=NAMESPACE)
         story.settle(5)
     watch.check_always_ready()
@@ -184,7 +188,7 @@ def every_record_was_read(story):
     def complete():
         counts = story.counts()
         equal([], counts["errors"], "the producer's errors")
-        check(counts["time"] > stopped_at + 1, "the producer has stopped")
+        check(counts["time"] > stopped_at + 1, "the clients have not reported since the load stopped")
         for topic, count in counts["topics"].items():
             equal((count["sent"],) * 2, (count["acknowledged"], count["read"]), f"the acknowledged and the read records of {topic}")
         return counts["topics"]
@@ -195,7 +199,7 @@ def every_record_was_read(story):
 
 
 def lag_was_right_throughout(story):
-    """Every sample must lie between the smallest and the largest true lag of the period in which it was measured."""
+    """Checks that every sample lies between the smallest and the largest true lag of its measurement period."""
     reports = [json.loads(line) for line in story.clients.lines]
     samples = list(story.lag_samples)
     wrong, missing = [], 0
@@ -212,7 +216,7 @@ def lag_was_right_throughout(story):
                 wrong.append(f"after {started - samples[0][0]:.0f} s, {group} on {topic}: {published:.0f} instead of {least} to {most}")
     story.world.note(f"{len(samples)} samples of the lag, of which {missing} lacked a group")
     equal([], wrong[:10], "samples with a wrong lag")
-    # A group has no lag while its coordinator moves to another broker.
+    # No lag is published for a group while its coordinator moves to another broker.
     check(missing <= len(samples) / 10, f"a group was missing from {missing} of {len(samples)} samples")
 
 

@@ -1,4 +1,4 @@
-"""Lag and throughput, in statuses and in the operator's metrics, agree with what the clients did."""
+"""Tests that the lag and throughput in statuses and metrics match the activity of the clients."""
 
 import pytest
 
@@ -24,9 +24,10 @@ def test_metrics_lag(world):
 
     broker = world.broker_pod()["status"]["podIP"]
     eventually(lambda: sum_of(world.scrape(broker), LAG, consumergroup="readers", topic="measured") == WRITTEN - READ,
-               "the lag by the broker", deadlines.METRICS_AGREE)
+               "the broker publishes the correct lag", deadlines.METRICS_AGREE)
     for pod in world.operator_pods():
-        equal(None, sum_of(world.scrape(pod["status"]["podIP"]), LAG), "the lag that an operator publishes beside the brokers")
+        equal(None, sum_of(world.scrape(pod["status"]["podIP"]), LAG),
+              "the lag that the operator publishes in addition to the brokers")
 
 
 def test_metrics_bytes(world):

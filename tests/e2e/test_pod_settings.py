@@ -1,4 +1,4 @@
-"""The fields of a Cluster that only Kubernetes can prove: scheduling, probes, images, metadata and external listeners."""
+"""Tests the Cluster fields that need a real Kubernetes: scheduling, probes, images, metadata and listeners."""
 
 import json
 
@@ -37,7 +37,11 @@ def _spec(node):
 
 
 def _is_scheduled(world, node):
-    """The Pod needs the label of the spread constraint. Then it runs on the tainted node that its affinity names."""
+    """Checks the scheduling constraints and the Pod's settings, and returns the Pod.
+
+    The Pod stays pending until the nodes have the label of its spread constraint. It then runs on the tainted
+    node that its affinity names.
+    """
     world.until("pods", f"{NAME}-broker-0", lambda p: "topology spread" in (condition(p, "PodScheduled") or {}).get("message", ""),
                 "the spread constraint keeps it from being scheduled", deadlines.CHANGE_SEEN, PLACE)
     for other in world.lab.nodes:
@@ -66,7 +70,7 @@ def _advertises(world, pod):
 
 
 def _is_probed(world, pod):
-    """With the default probes and grace period, a hanging broker would be restarted only after 90 seconds."""
+    """Checks that the configured probes restart a hung broker. With the defaults, that would take 90 seconds."""
     def current():
         return world.broker_pod(NAME, 0, PLACE)
     world.signal(pod, "broker", "SIGSTOP")

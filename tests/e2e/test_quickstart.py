@@ -1,4 +1,4 @@
-"""manifests/samples/quickstart.yaml: applied, ready, used by clients inside and outside."""
+"""Tests manifests/samples/quickstart.yaml with clients inside and outside of Kubernetes."""
 
 import pytest
 
@@ -13,7 +13,7 @@ LABELS = {"app.kubernetes.io/name": "dohle", "app.kubernetes.io/instance": "quic
 
 
 def test_quickstart_applied(world):
-    """The fixture has applied the sample."""
+    """All resources of the sample, which the fixture has applied, become Ready."""
     for kind, name in (("clusters", "quickstart"), ("topics", "orders"), ("topics", "clicks")):
         world.ready(kind, name, deadlines.CLUSTER_READY)
 
@@ -21,45 +21,48 @@ def test_quickstart_applied(world):
 def test_quickstart_status(world):
     cluster = world.until("clusters", "quickstart", lambda c: is_ready(c) and (condition(c, "Progressing") or {}).get("status") == "False",
                           "Ready, with nothing left to do", deadlines.CLUSTER_READY)
-    equal("Ready", cluster["status"]["phase"], "phase")
-    equal({"internal", "external"}, {l["name"] for l in cluster["status"]["listeners"]}, "listeners in the status")
-    equal([(0, VERSION)], [(b["id"], b.get("version")) for b in cluster["status"]["brokers"]], "brokers in the status")
-    equal(22, len(cluster["status"]["clusterId"]), "length of the cluster's id")
-    equal("False", (condition(cluster, "Degraded") or {}).get("status"), "Degraded")
+    equal("Ready", cluster["status"]["phase"], "the phase")
+    equal({"internal", "external"}, {l["name"] for l in cluster["status"]["listeners"]}, "the listeners in the status")
+    equal([(0, VERSION)], [(b["id"], b.get("version")) for b in cluster["status"]["brokers"]], "the brokers in the status")
+    equal(22, len(cluster["status"]["clusterId"]), "the length of the cluster id")
+    equal("False", (condition(cluster, "Degraded") or {}).get("status"), "the Degraded condition")
     clicks = world.ready("topics", "clicks", deadlines.TOPIC_READY)
-    equal((6, 22), (clicks["status"]["partitions"], len(clicks["status"]["topicId"])), "partitions, length of the id")
+    equal((6, 22), (clicks["status"]["partitions"], len(clicks["status"]["topicId"])),
+          "the number of partitions and the length of the topic id")
     world.kubectl("wait", "-n", NAMESPACE, "--for=condition=Ready", "clusters.dohle.dev/quickstart", "topics.dohle.dev/orders", f"--timeout={deadlines.CHANGE_SEEN}s")
     table = world.kubectl("get", "-n", NAMESPACE, "clusters.dohle.dev,topics.dohle.dev")[1]
     for word in ("quickstart", "orders", "clicks", "Ready".upper()):
-        contains(table.upper(), word.upper(), "kubectl get")
+        contains(table.upper(), word.upper(), "the output of `kubectl get`")
 
 
 def test_quickstart_pod_is_restricted(world):
-    """The namespace enforces the restricted standard; this names what it doesn't."""
+    """The Pod has the expected settings beyond the restricted Pod Security Standard of its namespace."""
     pod = world.broker_pod()
     container = next(c for c in pod["spec"]["containers"] if c["name"] == "broker")
     security = container["securityContext"]
     equal((True, False, ["ALL"]), (security["readOnlyRootFilesystem"], security["allowPrivilegeEscalation"], security["capabilities"]["drop"]),
-          "security of the container")
-    check(not container["resources"].get("limits", {}).get("cpu"), "a limit of cpu throttles")
+          "the security context of the container")
+    check(not container["resources"].get("limits", {}).get("cpu"),
+          "the container has a CPU limit, which would throttle the broker")
     for key, value in LABELS.items():
-        equal(value, pod["metadata"]["labels"].get(key), f"label {key}")
+        equal(value, pod["metadata"]["labels"].get(key), f"the label {key}")
     owner = pod["metadata"]["ownerReferences"][0]
-    equal(("Cluster", "quickstart", True), (owner["kind"], owner["name"], owner.get("controller")), "owner")
-    check({"metrics", "internal", "external"} <= {p["name"] for p in container["ports"]}, f"ports: {container['ports']}")
+    equal(("Cluster", "quickstart", True), (owner["kind"], owner["name"], owner.get("controller")), "the Pod's owner")
+    check({"metrics", "internal", "external"} <= {p["name"] for p in container["ports"]},
+          f"a named port is missing from {container['ports']}")
     for name in ("livenessProbe", "readinessProbe"):
-        check(name in container, f"no {name}")
+        check(name in container, f"the container has no {name}")
     for kind, name in (("services", "quickstart-brokers"), ("services", "quickstart-bootstrap"), ("services", "quickstart-external-bootstrap"),
                        ("services", "quickstart-external-0"), ("configmaps", "quickstart-config"), ("serviceaccounts", "quickstart-broker"),
                        ("poddisruptionbudgets", "quickstart"), ("persistentvolumeclaims", "data-quickstart-0")):
-        check(world.api.get(kind, name, NAMESPACE), f"there is no {kind}/{name}")
+        check(world.api.get(kind, name, NAMESPACE), f"{kind}/{name} does not exist")
 
 
 def test_quickstart_client_in_a_pod(world):
-    """Through the bootstrap Service, by its name; the broker is then met under its own."""
+    """A client in a Pod connects to the bootstrap Service by name, and then to the broker's own DNS name."""
     world.inside("seq 100 | kcat -b quickstart-bootstrap:9092 -t orders -P -X acks=all")
     out = world.inside(f"kcat -b quickstart-bootstrap.{NAMESPACE}.svc:9092 -t orders -C -o beginning -e -q")
-    equal(sorted(map(str, range(1, 101))), sorted(out.split()), "records read in a pod")
+    equal(sorted(map(str, range(1, 101))), sorted(out.split()), "the records read in a Pod")
 
 
 @pytest.mark.story
@@ -68,10 +71,11 @@ class TestClicks:
 
     def test_quickstart_client_outside(self, world):
         world.produce("clicks", [f"from outside {i}" for i in range(100)])
-        equal(sorted(f"from outside {i}" for i in range(100)), world.consume("clicks"), "records read from outside")
+        equal(sorted(f"from outside {i}" for i in range(100)), world.consume("clicks"), "the records read from outside")
         out = world.inside("kcat -b quickstart-bootstrap:9092 -t clicks -C -o beginning -e -q")
-        equal(100, len(out.splitlines()), "the same, read in a pod")
+        equal(100, len(out.splitlines()), "the number of records read in a Pod")
 
     def test_quickstart_broker_metrics(self, world):
         scraped = world.scrape(world.broker_pod()["status"]["podIP"])
-        check(sum_of(scraped, "kafka_server_brokertopicmetrics_messagesin_total", topic="clicks"), "no messages in of the topic")
+        check(sum_of(scraped, "kafka_server_brokertopicmetrics_messagesin_total", topic="clicks"),
+              "the broker's metrics count no messages for the topic")

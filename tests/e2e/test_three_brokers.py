@@ -24,7 +24,7 @@ TAINT = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
 
 @pytest.fixture(scope="module")
 def load(world, all_nodes):
-    """Creates the Cluster and returns its Traffic. The clients' histories are checked at the end, whichever tests have run."""
+    """Creates the Cluster and yields its Traffic. The clients' histories are always checked at the end."""
     if len(world.lab.nodes) < 3:
         pytest.skip("The lab has fewer than three nodes.")
     with contextlib.ExitStack() as cleanup:
@@ -41,16 +41,17 @@ def load(world, all_nodes):
 
 @pytest.mark.ci
 def test_three_brokers_formed(world, load):
-    """The brokers run on three nodes and in three racks, and clients inside and outside of Kubernetes reach them."""
+    """The brokers run on three nodes in three racks, and clients inside and outside of Kubernetes reach them."""
     world.until("clusters", CLUSTER, lambda c: [(b["id"], b.get("version")) for b in c["status"]["brokers"]] == [(i, VERSION) for i in range(3)],
                 f"the status lists three brokers of version {VERSION}", deadlines.METRICS_AGREE, PLACE)
     nodes = {str(i): world.broker_pod(CLUSTER, i, PLACE)["spec"]["nodeName"] for i in range(3)}
     equal(3, len(set(nodes.values())), f"the number of different nodes in {nodes}")
-    equal({i: f"zone-{node}" for i, node in nodes.items()}, world.admin("racks", bootstrap=world.bootstrap("external", CLUSTER, PLACE)), "racks")
+    equal({i: f"zone-{node}" for i, node in nodes.items()}, world.admin("racks", bootstrap=world.bootstrap("external", CLUSTER, PLACE)),
+          "the racks")
     inside = json.loads(world.inside(f"kcat -b {CLUSTER}-bootstrap.{PLACE}.svc:9092 -L -J -m {deadlines.REQUEST}"))
     equal([0, 1, 2], ids(inside["brokers"]), "the brokers in the metadata of a client in a Pod")
     found = next(t["partitions"] for t in inside["topics"] if t["topic"] == TOPIC)
-    equal([[0, 1, 2]] * PARTITIONS, [ids(p["replicas"]) for p in found], "replicas")
+    equal([[0, 1, 2]] * PARTITIONS, [ids(p["replicas"]) for p in found], "the replicas of each partition")
     # On a loaded machine, a broker may miss its heartbeats and lose its partitions for a moment.
     eventually(lambda: {p["leader"] for p in partitions(world, load.bootstrap)} == {0, 1, 2}, "every broker leads a partition", deadlines.SCALED)
 
@@ -62,30 +63,32 @@ def scale(world, brokers):
 
 
 def removal_taken_back(world):
-    """While the fourth broker is being emptied four are asked for again: it stays, with its Pod, and no record is missed."""
+    """Cancels the removal of the fourth broker while it is drained. It must keep its Pod and lose no record."""
     name, records = "archive", 2400
     world.topic(name, CLUSTER, PLACE, partitions=PARTITIONS, replicas=3)
     address = world.bootstrap("external", CLUSTER, PLACE)
     world.kcat(address, "-P", "-t", name, "-X", "acks=all", stdin=("x" * 9999 + "\n") * records)
     before = world.broker_pod(CLUSTER, 3, PLACE)["metadata"]["uid"]
-    # So slowly that there is a half-way.
+    # The throttle leaves enough time to cancel the removal.
     world.patch("cluster", CLUSTER, {"balance": {"throttle": "500k"}}, PLACE)
     scale(world, 3)
-    eventually(lambda: any(len(p["replicas"]) > 3 for p in partitions(world, address, name)), "replicas are on their way", deadlines.SCALED)
+    eventually(lambda: any(len(p["replicas"]) > 3 for p in partitions(world, address, name)),
+               "a reassignment is in progress", deadlines.SCALED)
     scale(world, 4)
     world.patch("cluster", CLUSTER, {"balance": None}, PLACE)
     started = time.monotonic()
     world.event(CLUSTER, "Uncordon", PLACE)
     whole(world, range(4), deadlines.SCALED)
     world.note(f"a removal taken back half-way: whole after {time.monotonic() - started:.1f} s")
-    equal(before, world.broker_pod(CLUSTER, 3, PLACE)["metadata"]["uid"], "the Pod of the broker that stays")
-    equal(records, len(world.kcat(address, "-C", "-t", name, "-o", "beginning", "-e", "-q", "-f", "%o\n").splitlines()), "records")
+    equal(before, world.broker_pod(CLUSTER, 3, PLACE)["metadata"]["uid"], "the UID of broker 3's Pod")
+    equal(records, len(world.kcat(address, "-C", "-t", name, "-o", "beginning", "-e", "-q", "-f", "%o\n").splitlines()),
+          "the number of records")
     world.delete("topic", name, PLACE)
 
 
 def scaled_by_pods(world):
     autoscaler, = world.objects((SAMPLES / "horizontal-pod-autoscaler.yaml").read_text())
-    # It looks back for as long as one would in earnest.
+    # The sample's stabilization window suits production, but it is too long for a test.
     autoscaler["spec"].update({"maxReplicas": 5, "behavior": {"scaleDown": {"stabilizationWindowSeconds": 0}}})
     with metrics_server.MetricsServer(world) as metrics:
         metrics.cpu_m = 900
@@ -95,7 +98,7 @@ def scaled_by_pods(world):
         whole(world, range(5), deadlines.SCALED)
         equal([[f"{CLUSTER}-broker-{i}" for i in range(5)]],
               eventually(lambda: [names for names in metrics.found.values() if len(names) == 5], "the autoscaler sees five Pods", deadlines.CHANGE_SEEN),
-              "Pods that the autoscaler's selector finds")
+              "the Pods that the autoscaler's selector matches")
         world.note(f"a fifth by the HorizontalPodAutoscaler: {time.monotonic() - started:.1f} s")
         metrics.cpu_m = 100
         started = time.monotonic()
@@ -120,7 +123,9 @@ def three_brokers_afterwards(world, load):
 class TestScaling:
     @pytest.mark.ci
     def test_three_brokers_scaled_out(self, world, load):
-        """The Cluster's own autoscaling adds a fourth broker, because the clients produce far more than the target."""
+        """The Cluster's autoscaling adds a fourth broker, because the clients produce far more than the
+        target.
+        """
         started = time.monotonic()
         autoscaling = {"minBrokers": 3, "maxBrokers": 4, "targetBytesPerSecondPerBroker": "1k", "scaleOutStabilizationSeconds": 5}
         world.patch("cluster", CLUSTER, {"autoscaling": autoscaling}, PLACE)
@@ -152,15 +157,15 @@ def test_three_brokers_replicas_changed(world, load):
         world.patch("topic", TOPIC, {"replicas": count}, PLACE)
         world.until("topics", TOPIC, lambda t, n=count: is_ready(t) and t["status"].get("replicas") == n, f"{count} replicas", deadlines.SCALED, PLACE)
         took = time.monotonic() - started
-        # Any broker is asked: one may learn of it a moment later.
+        # The request can go to any broker, and that broker may learn of the change slightly later.
         eventually(lambda n=count: [n] * PARTITIONS == [len(p["replicas"]) for p in partitions(world, world.bootstrap("external", CLUSTER, PLACE))],
-                   f"{count} replicas of each partition", deadlines.CHANGE_SEEN)
+                   f"each partition has {count} replicas", deadlines.CHANGE_SEEN)
         load.progress(f"with {count} replicas, after {took:.1f} s")
     in_sync(world)
 
 
 def grow_volumes(world):
-    """Acts as the storage driver: it sets the requested capacity on each volume, and then in the status of its claim."""
+    """Acts as the storage driver: sets the requested capacity on each volume and in the status of its claim."""
     for i in range(3):
         claim = world.api.get("persistentvolumeclaims", f"data-{CLUSTER}-{i}", PLACE)
         capacity = {"capacity": {"storage": claim["spec"]["resources"]["requests"]["storage"]}}
@@ -170,7 +175,10 @@ def grow_volumes(world):
 
 
 def test_three_brokers_volumes_grown(world, load):
-    """The status reports a storage class that forbids expansion. Once expansion is allowed, the volumes grow without a restart."""
+    """The status reports a storage class that forbids expansion.
+
+    Once it is allowed, the volumes grow without a restart.
+    """
     before = three_brokers.pods(world)
 
     def allow(value):
@@ -185,11 +193,12 @@ def test_three_brokers_volumes_grown(world, load):
     for i in range(3):
         world.until("persistentvolumeclaims", f"data-{CLUSTER}-{i}", lambda c: c["spec"]["resources"]["requests"]["storage"] == LARGER,
                     f"it asks for {LARGER}", deadlines.POD_BACK, PLACE)  # The operator retries a rejected change within 30 s.
-    eventually(lambda: "its storage driver hasn't begun" in world.dohle("plan", CLUSTER, namespace=PLACE), "the plan says what it waits for", deadlines.CHANGE_SEEN)
+    eventually(lambda: "its storage driver hasn't begun" in world.dohle("plan", CLUSTER, namespace=PLACE),
+               "the plan reports that it waits for the storage driver", deadlines.CHANGE_SEEN)
     grow_volumes(world)
     eventually(lambda: "GrowVolume" not in world.dohle("plan", CLUSTER, namespace=PLACE), "nothing is left to grow", deadlines.CHANGE_SEEN)
     whole(world, range(3), deadlines.CHANGE_SEEN)
-    equal(before, three_brokers.pods(world), "Pods")
+    equal(before, three_brokers.pods(world), "the UIDs of the Pods")
     load.progress("with larger volumes")
 
 
@@ -215,17 +224,21 @@ def levels_approved(world):
     pods = three_brokers.pods(world)
     status = eventually(lambda: (found := upgrade(world)).get("plan") and found, "there are levels to raise", deadlines.CHANGE_SEEN)
     most = status["images"][-1]["levels"]["metadata.version"]
-    check(status["levels"]["metadata.version"] != most, "the feature levels were raised before their time")
-    contains(world.dohle("approve", CLUSTER, status["plan"], namespace=PLACE), f"plan {status['plan']} may go", "kubectl dohle approve")
+    check(status["levels"]["metadata.version"] != most, "the feature levels were raised before the approval")
+    contains(world.dohle("approve", CLUSTER, status["plan"], namespace=PLACE), f"plan {status['plan']} may go",
+             "the output of `kubectl dohle approve`")
     world.until("clusters", CLUSTER, lambda c: c["status"]["upgrade"]["levels"]["metadata.version"] == most, f"metadata.version {most}", deadlines.CHANGE_SEEN, PLACE)
-    equal(pods, three_brokers.pods(world), "Pods")
+    equal(pods, three_brokers.pods(world), "the UIDs of the Pods")
 
 
 @pytest.mark.story
 class TestUpgrade:
     @pytest.mark.ci
     def test_three_brokers_rolled(self, world, load):
-        """A new image, a static setting and a new memory request cause a rolling restart. Then the new version soaks."""
+        """A new image, a static setting and a new memory request cause a rolling restart.
+
+        The soak time follows.
+        """
         before, image = three_brokers.pods(world), upgrade(world)["image"]
         for node in world.lab.nodes:
             world.lab.ctr(node, "images", "tag", "--force", image, OTHER_IMAGE)
@@ -234,27 +247,29 @@ class TestUpgrade:
         whole(world, range(3), deadlines.ROLLED)
         world.note(f"all restarted, in sync: {time.monotonic() - started:.1f} s")
         after = three_brokers.pods(world)
-        check(not set(before) & set(after), f"Pods {before}, then {after}")
-        equal(OTHER_IMAGE, upgrade(world)["image"], "the image that all run")
+        check(not set(before) & set(after), f"not all Pods were recreated: the UIDs were {before} and are now {after}")
+        equal(OTHER_IMAGE, upgrade(world)["image"], "the image that all brokers run")
         eventually(lambda: "it soaks until" in world.dohle("plan", CLUSTER, namespace=PLACE), "the plan shows the soak period", deadlines.CHANGE_SEEN)
         load.progress("through a restart of all")
 
     def test_three_brokers_image_back(self, world, load):
-        """A missing image halts the rolling restart at the first broker. The rollback halts for as long as the canary fails.
+        """A missing image halts the rolling restart at the first broker.
 
-        Afterwards, an approval raises the feature levels."""
+        The rollback halts for as long as the canary fails. Afterwards, an approval raises the feature levels.
+        """
         before, first = three_brokers.pods(world), upgrade(world)["images"][0]["image"]
         world.patch("cluster", CLUSTER, {"image": NO_IMAGE}, PLACE)
-        eventually(lambda: take_canary_records(world, 1), "there is a canary", deadlines.CHANGE_SEEN)
+        eventually(lambda: take_canary_records(world, 1), "the canary topic exists", deadlines.CHANGE_SEEN)
         halted(world, "ImageUnavailable", "can't be had")
         load.progress("while the image is missing")
-        equal(2, len(set(before) & set(three_brokers.pods(world))), "brokers that were left alone")
+        equal(2, len(set(before) & set(three_brokers.pods(world))), "the number of brokers that were not restarted")
         logs = world.dohle("logs", CLUSTER, namespace=PLACE)
-        equal(2, len({line.split("]")[0] for line in logs.splitlines() if line.startswith("[pod/")}), "brokers that have logs")
+        equal(2, len({line.split("]")[0] for line in logs.splitlines() if line.startswith("[pod/")}),
+              "the number of brokers that have logs")
 
         world.patch("cluster", CLUSTER, {"image": first}, PLACE)
         halted(world, "RollHalted", "the canary has failed", ready=3)  # The last restarted broker may still be starting.
-        check(set(before) & set(three_brokers.pods(world)), "no broker was left alone")
+        check(set(before) & set(three_brokers.pods(world)), "all brokers were restarted although the canary was failing")
         load.progress("while the canary is silent")
         started = time.monotonic()
         take_canary_records(world, 1 << 20)
@@ -268,11 +283,11 @@ class TestUpgrade:
 # --- Fencing and hibernation
 
 def test_three_brokers_fenced(world, load):
-    """One broker is stopped until it is let go."""
+    """A fenced broker stays stopped until it is unfenced."""
     world.dohle("fence", CLUSTER, "1", namespace=PLACE)
     eventually(lambda: world.api.get("pods", f"{CLUSTER}-broker-1", PLACE) is None, "broker 1 is stopped", deadlines.POD_BACK)
     load.progress("with a broker that is fenced")
-    equal(None, world.api.get("pods", f"{CLUSTER}-broker-1", PLACE), "the Pod of a broker that is fenced")
+    equal(None, world.api.get("pods", f"{CLUSTER}-broker-1", PLACE), "the Pod of the fenced broker")
     world.dohle("unfence", CLUSTER, "1", namespace=PLACE)
     in_sync(world)
     load.progress("with all again")
@@ -288,12 +303,12 @@ def test_three_brokers_hibernated(world, load):
     world.dohle("hibernate", CLUSTER, namespace=PLACE)
     world.until("clusters", CLUSTER, lambda c: c["status"]["phase"] == "Hibernated", "Hibernated", deadlines.ROLLED, PLACE)
     asleep = time.monotonic()
-    equal([], world.api.list("pods", PLACE, f"dohle.dev%2Fcluster%3D{CLUSTER}"), "Pods")
+    equal([], world.api.list("pods", PLACE, f"dohle.dev%2Fcluster%3D{CLUSTER}"), "the Pods during hibernation")
     world.dohle("wake", CLUSTER, namespace=PLACE)
     whole(world, range(3), deadlines.CLUSTER_READY)
     world.note(f"asleep after {asleep - started:.1f} s, awake after {time.monotonic() - asleep:.1f} s")
     in_sync(world)
-    equal(before, kept(), "claims, id of the cluster")
+    equal(before, kept(), "the claims and the cluster id")
     # A member has to rejoin its group if its session expired before it reconnected.
     load.progress("through a sleep", forgiven={"UNKNOWN_MEMBER_ID"})
 
@@ -301,7 +316,7 @@ def test_three_brokers_hibernated(world, load):
 # --- Faults
 
 def test_three_brokers_killed(world, load):
-    """A broker's process is killed with SIGKILL."""
+    """The clients keep working when a broker's process is killed with SIGKILL."""
     pod, survivors = world.broker_pod(CLUSTER, 0, PLACE), addresses(world, without=0)
     began = time.monotonic()
     world.signal(pod, "broker")
@@ -312,19 +327,22 @@ def test_three_brokers_killed(world, load):
 
 
 def test_three_brokers_deleted_by_force(world, load):
-    """Its Pod vanishes from the API while the process is still there; the next one has the same name and the same volume."""
+    """A Pod is deleted by force while its process still runs. Its replacement has the same name and volume."""
     pod, survivors = world.broker_pod(CLUSTER, 1, PLACE), addresses(world, without=1)
     began = time.monotonic()
     world.kubectl("delete", "pod", pod["metadata"]["name"], "-n", PLACE, "--force", "--grace-period=0", "--wait=false")
     world.note(f"a Pod deleted by force: all partitions led after {led_again(world, began, survivors):.2f} s, of kubectl")
     back = world.broker_ready(CLUSTER, 1, PLACE, unlike=pod)
-    check(back["metadata"]["uid"] != pod["metadata"]["uid"], "the Pod is the old one")
+    check(back["metadata"]["uid"] != pod["metadata"]["uid"], "the Pod was not recreated")
     in_sync(world)
     load.progress("through a Pod deleted by force")
 
 
 def test_three_brokers_node_lost(world, load):
-    """A node becomes unreachable and is tainted as out of service. Its broker is recreated on another node with a new volume."""
+    """A node becomes unreachable and is tainted as out of service.
+
+    Its broker is recreated on another node with a new volume.
+    """
     # The brokers run on three different nodes, so the last of them is a spare node without shared Pods.
     node, broker = max((world.broker_pod(CLUSTER, i, PLACE)["spec"]["nodeName"], i) for i in range(3))
     claim = f"data-{CLUSTER}-{broker}"
@@ -334,14 +352,15 @@ def test_three_brokers_node_lost(world, load):
     world.lab.cut_off(node)
     try:
         world.note(f"a node cut off: all partitions led after {led_again(world, began, survivors):.2f} s")
-        # Its coordinator may have been on that node: members are expelled if finding the new one takes longer than their sessions.
+        # A group's coordinator may have been on that node. A member is removed from the group if its session
+        # expires before it finds the new coordinator.
         load.progress("through a node that is cut off", forgiven={"UNKNOWN_MEMBER_ID"})
         world.lab.stop_pods(node)
         world.kubectl("taint", "node", node, TAINT)
         started = time.monotonic()
         world.until("persistentvolumeclaims", claim, lambda c: c["metadata"]["uid"] != lost[1], "another volume", deadlines.NODE_LOST, PLACE)
         back = world.broker_ready(CLUSTER, broker, PLACE, unlike=lost[0], timeout_s=deadlines.NODE_LOST)
-        check(back["spec"]["nodeName"] != node, f"the broker is on {node}")
+        check(back["spec"]["nodeName"] != node, f"the broker is still on the lost node {node}")
         contains(world.event(CLUSTER, "ReplaceClaim", PLACE)["note"], claim, "the event")
         in_sync(world)
         world.note(f"its broker on another node, from the taint to in sync: {time.monotonic() - started:.1f} s")

@@ -1,4 +1,4 @@
-"""The chart is upgraded with its CRDs, then uninstalled, leaving nothing but what Retain and the CRDs' policy say."""
+"""Tests upgrading and uninstalling the chart. Only retained claims and the CRDs may remain afterwards."""
 
 import re
 import shutil
@@ -16,29 +16,32 @@ EVERYTHING = ("deployments", "services", "configmaps", "serviceaccounts", "roles
 
 
 def test_chart_upgraded_over_a_lease(world):
-    """Where the operator made the Lease (a release from before the chart had one), Helm neither refuses the upgrade nor takes the Lease."""
+    """A Helm upgrade neither fails on nor takes over a Lease that the operator has created.
+
+    Such a Lease exists in releases from before the chart included one.
+    """
     world.scale_operator(2)
     world.kubectl("delete", "lease", "dohle-operator", "-n", OPERATOR_NAMESPACE)
 
     def own():
         lease = world.api.get("leases", "dohle-operator", OPERATOR_NAMESPACE)
         return lease is not None and "annotations" not in lease["metadata"] and lease["spec"].get("holderIdentity")
-    eventually(own, "the operator has made its Lease", deadlines.TAKE_OVER)
+    eventually(own, "the operator has created its own Lease", deadlines.TAKE_OVER)
     for turn in ("first", "second"):
         world.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--wait", "--timeout", f"{deadlines.HELM}s")
-        eventually(own, f"the Lease after the {turn} upgrade", deadlines.TAKE_OVER)
+        eventually(own, f"the operator still owns the Lease after the {turn} upgrade", deadlines.TAKE_OVER)
     world.topic("after-the-lease")
-    # So that it goes with the release again.
+    # Let Helm create the Lease again, so that uninstalling the release removes it.
     world.kubectl("scale", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--replicas=0")
-    eventually(world.no_operator_left, "the operator is gone", deadlines.GONE)
+    eventually(world.no_operator_left, "all Pods of the operator are deleted", deadlines.GONE)
     world.kubectl("delete", "lease", "dohle-operator", "-n", OPERATOR_NAMESPACE)
     world.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--wait", "--timeout", f"{deadlines.HELM}s")
-    check(not own(), "the Lease is the operator's")
-    eventually(world.leader, "somebody leads", deadlines.POD_BACK)
+    check(not own(), "Helm did not create the Lease")
+    eventually(world.leader, "a replica is the leader", deadlines.POD_BACK)
 
 
 def test_chart_upgraded(world):
-    """A later chart with another operator and other CRDs: both are there afterwards, and no broker was restarted."""
+    """An upgrade of the chart replaces the operator's Pods and the CRDs, and restarts no broker."""
     later = world.directory / "later-chart"
     shutil.copytree(CHART, later)
     for crd in (later / "files/crds").iterdir():
@@ -49,11 +52,12 @@ def test_chart_upgraded(world):
     world.helm("upgrade", RELEASE, later, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--set", "podAnnotations.later=yes", "--wait",
                "--timeout", f"{deadlines.HELM}s")
     for crd in ("clusters.dohle.dev", "topics.dohle.dev"):
-        equal("true", world.api.get("customresourcedefinitions", crd)["metadata"]["labels"].get("later"), f"{crd} was upgraded")
+        equal("true", world.api.get("customresourcedefinitions", crd)["metadata"]["labels"].get("later"),
+              f"the label that the upgrade adds to {crd}")
     eventually(lambda: not {p["metadata"]["uid"] for p in operators} & {p["metadata"]["uid"] for p in world.operator_pods()},
-               "other pods of the operator", deadlines.POD_BACK)
+               "the operator's Pods are replaced", deadlines.POD_BACK)
     world.topic("after-the-upgrade")
-    equal(incarnation(broker), incarnation(world.broker_pod()), "the broker's pod")
+    equal(incarnation(broker), incarnation(world.broker_pod()), "the broker's Pod and container")
 
 
 def _finalized_topics(world):
@@ -83,10 +87,10 @@ def test_chart_uninstalled(world):
     world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
     _delete_tenant(world, "helm-tenant")
     world.produce("orders", ["still served"])
-    check(world.api.get("clusters", "quickstart", NAMESPACE), "the Cluster went with the chart")
+    check(world.api.get("clusters", "quickstart", NAMESPACE), "the Cluster was deleted with the chart")
     ours = [f"{kind}/{o['metadata']['name']}" for kind in EVERYTHING if kind != "leases" for o in world.api.list(kind)
             if o["metadata"].get("annotations", {}).get("meta.helm.sh/release-name") == RELEASE]
-    equal([], ours, "what the chart left")
+    equal([], ours, "the objects that remain of the release")
 
 
 def test_chart_uninstalled_in_one_namespace(world):
@@ -96,7 +100,7 @@ def test_chart_uninstalled_in_one_namespace(world):
     eventually(lambda: "orders" in _finalized_topics(world), "the new operator adds the finalizer again", deadlines.TOPIC_READY)
     world.helm("uninstall", "one", "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
     equal([], _finalized_topics(world), "Topics with a finalizer")
-    check("still served" in world.consume("orders"), "the records are gone")
+    check("still served" in world.consume("orders"), "the records were deleted")
 
 
 def test_chart_uninstalled_and_manifests_too(world):
@@ -114,11 +118,14 @@ def test_chart_uninstalled_and_manifests_too(world):
 
 
 def test_chart_installed_again(world):
-    """It takes up what it finds; then everything is deleted in order, and only the claims stay."""
+    """A new installation takes over the existing Cluster.
+
+    After everything is deleted, only the claim remains.
+    """
     before = world.broker_pod()
     world.helm("install", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--create-namespace", "--wait", "--timeout", f"{deadlines.HELM}s")
     world.topic("after-the-return")
-    equal(incarnation(before), incarnation(world.broker_pod()), "the broker's pod")
+    equal(incarnation(before), incarnation(world.broker_pod()), "the broker's Pod and container")
     for kind in ("topics", "clusters"):
         world.kubectl("delete", f"{kind}.dohle.dev", "--all", "-A", f"--timeout={deadlines.GONE}s", timeout_s=deadlines.GONE + 10)
     world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
@@ -127,6 +134,6 @@ def test_chart_installed_again(world):
     def left():
         return [f"{kind}/{o['metadata']['name']}" for kind in EVERYTHING for o in world.api.list(kind)
                 if o["metadata"].get("labels", {}).get("app.kubernetes.io/part-of") == "dohle" or o["metadata"]["name"].startswith("dohle-operator")]
-    eventually(lambda: not left(), "nothing is left", deadlines.GONE)
+    eventually(lambda: not left(), "all objects of Dohle are deleted", deadlines.GONE)
     eventually(lambda: [c["metadata"]["name"] for c in world.api.list("persistentvolumeclaims")] == ["data-quickstart-0"],
-               "the quickstart's claim is the only one that stays", deadlines.GONE)
+               "only the quickstart's claim remains", deadlines.GONE)

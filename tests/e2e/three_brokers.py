@@ -1,5 +1,8 @@
-"""The Cluster that is under load (traffic.py) while scenarios change and hurt it: manifests/samples/three-brokers.yaml on three nodes, each a zone of
-its own; and what its brokers and its status say."""
+"""Creates and observes the Cluster that test_three_brokers.py changes and damages under load.
+
+The Cluster is manifests/samples/three-brokers.yaml on three nodes, each of which is its own zone. traffic.py
+provides the load.
+"""
 
 import json
 import time
@@ -9,13 +12,13 @@ from e2e.world import ROOT, is_ready
 from harness.scenario import eventually
 
 CLUSTER, TOPIC, PARTITIONS = "three-brokers", "ledger", 6
-PLACE = "replicated"  # the namespace
+PLACE = "replicated"  # The namespace of the Cluster.
 SAMPLES = ROOT / "manifests/samples"
 ZONE = "topology.kubernetes.io/zone"
-KEEPS_S = 10  # how long a lost volume has to come back
+KEEPS_S = 10  # The time in seconds after which the operator replaces a lost volume.
 
 
-# --- what the brokers say
+# --- Observing the brokers
 
 def metadata(world, address):
     return json.loads(world.kcat(address, "-L", "-J", "-m", "2"))
@@ -30,14 +33,17 @@ def ids(replicas):
 
 
 def addresses(world, without=None):
-    """Of the brokers' own ports, by id."""
+    """Returns {broker id: address} for the brokers' Pods, except for the broker `without`."""
     pods = world.api.list("pods", PLACE, f"dohle.dev%2Fcluster%3D{CLUSTER}")
     found = {int(p["metadata"]["labels"]["dohle.dev/broker-id"]): p["status"].get("podIP") for p in pods}
     return {broker: f"{ip}:9092" for broker, ip in found.items() if ip and broker != without}
 
 
 def led_again(world, began, survivors):
-    """Seconds from `began` until each survivor (address by id) says of every partition, the groups' own among them, that a survivor leads it."""
+    """Waits until all survivors report a survivor as the leader of every partition, including internal ones.
+
+    `survivors` maps broker ids to addresses. Returns the seconds since `began`.
+    """
     def led():
         return all(p["leader"] in survivors for address in survivors.values() for t in metadata(world, address)["topics"] for p in t["partitions"])
     eventually(led, "all partitions have a leader", deadlines.LED_AGAIN, interval_s=0.02)
@@ -45,7 +51,7 @@ def led_again(world, began, survivors):
 
 
 def whole(world, brokers, timeout_s):
-    """Ready with these brokers and no others, which hold all replicas, in sync."""
+    """Waits until the Cluster is Ready with exactly these brokers, and all replicas are in sync."""
     wanted = list(brokers)
     world.until("clusters", CLUSTER, lambda c: is_ready(c) and [b["id"] for b in c["status"]["brokers"]] == wanted
                 and not c["status"].get("underReplicatedPartitions") and not c["status"].get("offlinePartitions"),
@@ -53,9 +59,9 @@ def whole(world, brokers, timeout_s):
 
 
 def in_sync(world):
-    """All replicas of all partitions of three brokers, by what a client is told and by the status."""
+    """Waits until both a client and the status show three brokers whose replicas are all in sync."""
     eventually(lambda: [ids(p["isrs"]) for p in partitions(world, next(iter(addresses(world).values())))] == [[0, 1, 2]] * PARTITIONS,
-               "three replicas in sync of each partition", deadlines.POD_BACK, interval_s=0.2)
+               "each partition has three in-sync replicas", deadlines.POD_BACK, interval_s=0.2)
     whole(world, range(3), deadlines.POD_BACK)
 
 
@@ -66,16 +72,17 @@ def form(world):
     cluster, topic = world.objects((SAMPLES / "three-brokers.yaml").read_text())
     cluster["spec"]["listeners"].append({"name": "external", "port": 9094, "type": "nodePort"})
     cluster["spec"].update({"rack": {"topologyKey": ZONE}, "healing": {"replaceAfterSeconds": KEEPS_S}, "upgrade": {"soakSeconds": 3600},
-                            "config": {"dohle.release.version": "4.2"}})  # as one of an older release was made: its feature levels can be raised
+                            "config": {"dohle.release.version": "4.2"}})  # An older release leaves feature levels to raise.
     started = time.monotonic()
     world.apply([cluster], PLACE)
     world.ready("clusters", CLUSTER, deadlines.CLUSTER_READY, PLACE)
-    world.apply([topic], PLACE)  # a broker that is still fenced when a topic is made leads none of it
+    # Create the topic only now, because a broker that is still fenced would lead none of its partitions.
+    world.apply([topic], PLACE)
     world.ready("topics", TOPIC, deadlines.TOPIC_READY, PLACE)
     world.note(f"three brokers, from apply to Ready with a topic: {time.monotonic() - started:.1f} s")
     in_sync(world)
 
 
 def pods(world):
-    """UIDs of the three brokers' Pods, by id."""
+    """Returns the UIDs of the three brokers' Pods, in the order of the broker ids."""
     return [world.broker_pod(CLUSTER, i, PLACE)["metadata"]["uid"] for i in range(3)]

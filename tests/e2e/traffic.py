@@ -1,4 +1,4 @@
-"""Idempotent producers, each with a consumer group, that work while scenarios go on; in the end what they saw is held against the logs."""
+"""Runs idempotent producers and consumer groups during the tests, and checks their histories at the end."""
 
 import re
 import time
@@ -9,9 +9,10 @@ from harness import history
 from harness.scenario import check, eventually
 
 STREAM = ROOT / "tests/interop/clients/python/stream.py"
-RATE = 100  # records a second of each
+RATE = 100  # The records per second of each producer.
 NAMES = ("blue", "green")
-# What a commit may be told, as a client that tries again gets through: Kafka's retriable errors, and librdkafka's own.
+# The commit errors that are acceptable because a retry succeeds. They are Kafka's retriable errors and
+# librdkafka's own.
 RETRIABLE = {"NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE", "COORDINATOR_LOAD_IN_PROGRESS", "REQUEST_TIMED_OUT", "NETWORK_EXCEPTION",
              "REBALANCE_IN_PROGRESS", "_TRANSPORT", "_TIMED_OUT", "_WAIT_COORD", "_TIMED_OUT_QUEUE"}
 # A short session would expire whenever a loaded machine delays the move of a group coordinator.
@@ -19,7 +20,10 @@ SESSION_TIMEOUT_MS = 30000
 
 
 class Traffic:
-    """Runs librdkafka clients with a request timeout of 5 s, because by default they wait a minute for a silent node."""
+    """Runs librdkafka clients with a 5 s request timeout.
+
+    By default, they would wait a minute for a hung node.
+    """
 
     def __init__(self, world, bootstrap, topic, partitions):
         self.world, self.bootstrap, self.topic, self.partitions = world, bootstrap, topic, partitions
@@ -28,10 +32,15 @@ class Traffic:
         self.streams = [history.Stream(command, bootstrap, topic, partitions, name, world.directory / f"stream-{name}.log", rate=RATE,
                                        group=f"readers.{name}", hasty=True) for name in NAMES]
         self._since_us = _now_us()
-        self._known = {stream.name: 0 for stream in self.streams}  # errors that were judged
+        # The number of each stream's errors that have already been checked.
+        self._known = {stream.name: 0 for stream in self.streams}
 
     def progress(self, what, forgiven=frozenset()):
-        """Everybody gets on, in every partition, and nobody was told anything since the last time but what a client gets over, and what is `forgiven`."""
+        """Waits until all clients make progress in every partition, and checks their errors since the last
+        call.
+
+        Only commits may have failed, and only with a code in RETRIABLE or `forgiven`.
+        """
         for stream in self.streams:
             stream.await_progress(what, deadlines.POD_BACK)
         gaps = [history.longest_gap_ms(stream.acks(), self._since_us) for stream in self.streams]
@@ -45,7 +54,7 @@ class Traffic:
             told = stream.errors()
             errors += [line for line in told[self._known[stream.name]:] if not (line.startswith("uncommitted ") and _code(line) in passing)]
             self._known[stream.name] = len(told)
-        check(not errors, f"clients were told: {errors[:5]}")
+        check(not errors, f"the clients received errors: {errors[:5]}")
 
     def _read_partition(self, partition):
         """Returns the (offset, value) of every record in the partition."""
@@ -53,7 +62,10 @@ class Traffic:
         return [(int(offset), value) for offset, value in (line.split(" ") for line in out.splitlines())]
 
     def end(self):
-        """Stops the clients. Checks that every acknowledged record is stored once and in order, and that both groups have read it."""
+        """Stops the clients.
+
+        Checks that every acknowledged record is stored once and in order, and that both groups have read it.
+        """
         self.ended = True
         for stream in self.streams:
             stream.drain(deadlines.POD_BACK)

@@ -24,9 +24,9 @@ HERE = pathlib.Path(__file__).resolve().parent
 CHART = ROOT / "charts/dohle"
 PLUGIN = ROOT / "build/bin/kubectl-dohle"
 OPERATOR_NAMESPACE = "dohle-system"
-NAMESPACE = "shop"  # where the quickstart runs that most scenarios share
+NAMESPACE = "shop"  # The namespace of the quickstart, which most scenarios share.
 RELEASE = "dohle"
-OPERATOR = "dohle-operator"  # the Deployment
+OPERATOR = "dohle-operator"  # The name of the operator's Deployment.
 OPERATOR_SELECTOR = "app.kubernetes.io%2Fname%3Ddohle-operator"
 CLIENT_IMAGE = "localhost/dohle-e2e/client:1"
 VERSION = re.search(r"project\(dohle VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text()).group(1)
@@ -49,13 +49,13 @@ def _network_of(pid):
 
 
 class World:
-    """One lab and what was learnt about it. Everything raises Failure."""
+    """Provides the operations of the tests on one lab. Errors and timeouts raise Failure."""
 
     def __init__(self, lab, directory):
         self.lab = lab
-        self.directory = directory  # It holds temporary files and the logs of the clients.
+        self.directory = directory  # The directory for temporary files and the logs of the clients.
         self.api = None
-        self.python = None  # This interpreter has the Kafka clients.
+        self.python = None  # The Python interpreter that has the Kafka clients.
         self._client_pod_made = False
 
     def note(self, text):
@@ -71,7 +71,7 @@ class World:
                 text += "".join(self.kubectl(*arguments, check=False)[1:])
         return text
 
-    # --- the lab
+    # --- The lab
 
     @contextlib.contextmanager
     def started(self, nodes, archives):
@@ -100,7 +100,9 @@ class World:
                 self.api = None
 
     def cordon_spare_nodes(self):
-        """Keeps new Pods on the first two nodes, so that a test can switch off another node without harming shared Pods."""
+        """Keeps new Pods on the first two nodes, so that a test can stop another node without harming shared
+        Pods.
+        """
         if spare := self.lab.nodes[2:]:
             self.kubectl("cordon", *spare)
 
@@ -109,20 +111,20 @@ class World:
         self.kubectl("uncordon", *self.lab.nodes)
         eventually(lambda: not any(node["spec"].get("taints") for node in self.api.list("nodes")), "no node has a taint", deadlines.CHANGE_SEEN)
 
-    # --- kubectl and helm
+    # --- kubectl and Helm
 
     def kubectl(self, *arguments, **options):
         return run(["kubectl", *arguments], **options)
 
     def dohle(self, *words, namespace=NAMESPACE):
-        """What kubectl's plugin says."""
+        """Runs `kubectl dohle` and returns its standard output."""
         return self.kubectl("dohle", *words, "-n", namespace)[1]
 
     def helm(self, *arguments, **options):
         return run(["helm", *arguments], timeout_s=deadlines.HELM + 10, **options)[1]
 
     def apply(self, objects, namespace=NAMESPACE, check=True):
-        """Applies objects (dicts, or YAML as text); returns (exit code, what kubectl said)."""
+        """Applies a list of dictionaries or a YAML text, and returns (exit code, output of kubectl)."""
         # The objects are separate documents, because kubectl validates a List on the client. For that it requests the whole
         # OpenAPI document, which a loaded API server may not produce within kubectl's timeout.
         text = objects if isinstance(objects, str) else "".join(f"---\n{json.dumps(item)}\n" for item in objects)
@@ -131,7 +133,7 @@ class World:
         return code, out + err
 
     def objects(self, yaml):
-        """What a text of YAML describes, as dicts of no namespace."""
+        """Parses a YAML text and returns its objects as dictionaries, with their namespaces removed."""
         _, text, _ = self.kubectl("create", "--dry-run=client", "--validate=false", "-o", "json", "-f", "-", stdin=yaml)
         decoder, at, found = json.JSONDecoder(), 0, []
         while at < len(text.rstrip()):
@@ -144,7 +146,7 @@ class World:
         return found
 
     def patch(self, kind, name, spec, namespace=NAMESPACE, check=True):
-        """Merges into an object's spec; returns (exit code, what kubectl said)."""
+        """Merges `spec` into the spec of a Cluster or Topic, and returns (exit code, output of kubectl)."""
         code, out, err = self.kubectl("patch", f"{kind}.dohle.dev", name, "-n", namespace, "--type=merge", "-p",
                                       json.dumps({"spec": spec}), check=check)
         return code, out + err
@@ -157,7 +159,7 @@ class World:
     def namespace(self, name):
         """Creates a namespace unless it exists, and returns once Pods can be created in it."""
         eventually(lambda: not (self.api.get("namespaces", name) or {}).get("metadata", {}).get("deletionTimestamp"),
-                   f"the earlier namespace {name} is gone", deadlines.GONE)
+                   f"the earlier namespace {name} is deleted", deadlines.GONE)
         self.apply([{"apiVersion": "v1", "kind": "Namespace",
                      "metadata": {"name": name, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}])
         eventually(lambda: self.api.get("serviceaccounts", "default", name), f"the namespace {name} has a service account", deadlines.CHANGE_SEEN)
@@ -166,10 +168,10 @@ class World:
         """Deletes a namespace that no scenario needs any more, without waiting for it."""
         self.delete("namespace", namespace, namespace, wait=False)
 
-    # --- waiting
+    # --- Waiting
 
     def until(self, kind, name, predicate, what, timeout_s, namespace=NAMESPACE):
-        """The object when predicate(object) is true."""
+        """Waits until the object exists and satisfies `predicate`, and returns the object."""
         last = None
 
         def look():
@@ -187,24 +189,30 @@ class World:
         return self.until(kind, name, is_ready, "Ready", timeout_s, namespace)
 
     def gone(self, kind, name, namespace=NAMESPACE, timeout_s=deadlines.GONE):
-        eventually(lambda: self.api.get(kind, name, namespace) is None, f"{kind}/{name} is gone", timeout_s)
+        eventually(lambda: self.api.get(kind, name, namespace) is None, f"{kind}/{name} is deleted", timeout_s)
 
     def event(self, about, reason_part, namespace=NAMESPACE, timeout_s=deadlines.CHANGE_SEEN):
-        """An event of the operator about an object (its name) whose reason contains reason_part."""
+        """Waits for an operator event about the object `about` whose reason contains `reason_part`, and
+        returns it.
+        """
         def look():
             return [e for e in self.api.list("events", namespace) if e["regarding"].get("name") == about
                     and reason_part.lower() in e["reason"].lower() and e.get("reportingController", "").startswith("dohle.dev/")]
-        return eventually(look, f"an event {reason_part} about {about}", timeout_s)[0]
+        return eventually(look, f"an event {reason_part} is recorded for {about}", timeout_s)[0]
 
-    # --- the broker
+    # --- The broker
 
     def broker_pod(self, cluster="quickstart", broker=0, namespace=NAMESPACE):
         pod = self.api.get("pods", f"{cluster}-broker-{broker}", namespace)
-        check(pod, f"there is no pod of broker {broker} of {cluster}")
+        check(pod, f"broker {broker} of {cluster} has no Pod")
         return pod
 
     def broker_ready(self, cluster="quickstart", broker=0, namespace=NAMESPACE, unlike=None, timeout_s=deadlines.POD_BACK):
-        """The pod once it is Ready; `unlike` is a pod that it may not be, or whose container must have been restarted."""
+        """Waits until the broker's Pod is Ready, and returns it.
+
+        If `unlike` is an earlier state of the Pod, then the Pod or its container must have been replaced
+        since.
+        """
         def other(pod):
             if not pod_ready(pod):
                 return False
@@ -212,25 +220,25 @@ class World:
         return self.until("pods", f"{cluster}-broker-{broker}", other, "Ready", timeout_s, namespace)
 
     def signal(self, pod, name, signal_name="SIGKILL"):
-        """A signal to the first process of a pod's container, from the node."""
+        """Sends a signal to the main process of the Pod's container `name`, through the node's containerd."""
         container = next(c for c in pod["status"]["containerStatuses"] if c["name"] == name)
         self.lab.signal_container(pod["spec"]["nodeName"], container["containerID"].removeprefix("containerd://"), signal_name)
 
     def scrape(self, address, port=9404):
-        """/metrics as {name: {frozenset of labels: value}}."""
+        """Returns the samples of /metrics as {name: {frozenset of label pairs: value}}."""
         connection = http.client.HTTPConnection(address, port, timeout=deadlines.REQUEST)
         try:
             connection.request("GET", "/metrics")
             response = connection.getresponse()
             text = response.read().decode()
-            equal(200, response.status, f"/metrics of {address}")
+            equal(200, response.status, f"the HTTP status of /metrics on {address}")
         except (OSError, http.client.HTTPException) as error:
             raise Failure(f"/metrics of {address}: {error!r}") from None
         finally:
             connection.close()
         return samples(text)
 
-    # --- the operator
+    # --- The operator
 
     def scale_operator(self, replicas):
         """Upgrades the release to this number of replicas, and waits until exactly these are ready."""
@@ -244,18 +252,21 @@ class World:
                 if not p["metadata"].get("deletionTimestamp")]
 
     def no_operator_left(self):
-        """One that is being deleted may still be about to give its Lease back."""
+        """Returns whether the operator has no Pods.
+
+        A terminating Pod counts, because it may still hold the Lease.
+        """
         return not self.api.list("pods", OPERATOR_NAMESPACE, OPERATOR_SELECTOR)
 
     def leader(self):
-        """The pod whose name is in the holder of the operator's Lease, or None."""
+        """Returns the Pod that holds the operator's Lease, or None."""
         holders = [lease["spec"].get("holderIdentity") or "" for lease in self.api.list("leases", OPERATOR_NAMESPACE)]
         return next((p for p in self.operator_pods() if any(p["metadata"]["name"] in h for h in holders)), None)
 
     # --- Kafka clients
 
     def inside(self, script, stdin=None):
-        """Output of a shell script in a pod that has kcat; namespace NAMESPACE."""
+        """Runs a shell script in a Pod of NAMESPACE that has kcat, and returns its output."""
         if not self._client_pod_made:
             self.namespace(NAMESPACE)
             self.apply([client_pod()])
@@ -265,42 +276,54 @@ class World:
                             timeout_s=deadlines.KCAT)[1]
 
     def bootstrap(self, listener, cluster="quickstart", namespace=NAMESPACE):
-        """host:port from the Cluster's status, once it can be reached; not of the internal listener, whose name pods know only."""
+        """Returns the listener's host:port from the Cluster's status, once that address accepts connections.
+
+        This does not work for the internal listener, whose name only Pods can resolve.
+        """
         for status in self.api.get("clusters", cluster, namespace)["status"].get("listeners", []):
             if status["name"] == listener and status.get("bootstrap"):
-                # kube-proxy learns a moment after a Pod became Ready that it is one; kcat gives up when it is refused once.
-                eventually(lambda: reachable(status["bootstrap"]), f"{status['bootstrap']} takes connections", deadlines.CHANGE_SEEN)
+                # kube-proxy learns slightly later that a Pod is Ready, and kcat gives up after one refused
+                # connection.
+                eventually(lambda: reachable(status["bootstrap"]),
+                           f"{status['bootstrap']} accepts connections", deadlines.CHANGE_SEEN)
                 return status["bootstrap"]
         raise Failure(f"the status of Cluster {cluster} doesn't say where the listener {listener} is")
 
     def kcat(self, address, *arguments, stdin=None):
-        """Output of kcat next to the nodes. Who reads isn't put off by a broker that refuses once, as one that has just started."""
+        """Runs kcat outside of Kubernetes and returns its output.
+
+        A consumer gets the option -E, so that it tolerates a refused connection from a broker that has just
+        started.
+        """
         patient = ["-E"] if "-C" in arguments else []
         return run([packages.command("kcat", "kcat"), "-b", address, *patient, *arguments], stdin=stdin, timeout_s=deadlines.KCAT)[1]
 
     def outside(self, *arguments, stdin=None):
-        """The same through the node port of the quickstart."""
+        """Runs kcat against the node port of the quickstart, and returns its output."""
         return self.kcat(self.bootstrap("external"), *arguments, stdin=stdin)
 
     def produce(self, topic, values, *arguments):
         self.outside("-P", "-t", topic, "-X", "acks=all", *arguments, stdin="".join(f"{v}\n" for v in values))
 
     def consume(self, topic):
-        """All values of a topic, sorted."""
+        """Returns the sorted values of all records of a topic."""
         return sorted(self.outside("-C", "-t", topic, "-o", "beginning", "-e", "-q").splitlines())
 
     def partitions(self, topic):
-        """How many partitions the broker says that the topic has; 0 if there is none of that name."""
+        """Returns the number of partitions that the broker reports, or 0 if the topic does not exist."""
         topics = json.loads(self.outside("-L", "-J"))["topics"]
         return next((len(t["partitions"]) for t in topics if t["topic"] == topic), 0)
 
     def admin(self, *arguments, bootstrap=None):
-        """A call of clients/admin.py, as JSON; to the quickstart unless another address is given."""
+        """Runs clients/admin.py and returns its parsed result. The default address is the quickstart's."""
         return json.loads(run([self.python, HERE / "clients/admin.py", bootstrap or self.bootstrap("external"), *arguments],
                               timeout_s=deadlines.KCAT)[1])
 
     def producer(self, topic):
-        """A Child that produces, one acknowledged value a line, until it is told `stop`."""
+        """Starts a producer and returns its Child.
+
+        It prints each acknowledged value until it receives a line.
+        """
         return Child([self.python, HERE / "clients/admin.py", self.bootstrap("external"), "keep-producing", topic],
                      self.directory / f"producer-{topic}.log")
 
@@ -310,7 +333,7 @@ class World:
         return self.ready("topics", name, deadlines.TOPIC_READY, namespace)
 
 
-# --- objects
+# --- Objects
 
 def topic(name, cluster="quickstart", **spec):
     return {"apiVersion": "dohle.dev/v1alpha1", "kind": "Topic", "metadata": {"name": name},
@@ -335,7 +358,7 @@ def client_pod():
 
 
 def client_image():
-    """The archive of an image with kcat and a shell, from this machine's files."""
+    """Returns the archive of an image with kcat and a shell, which is built from this machine's files."""
     busybox, kcat = packages.command("busybox", "busybox-static"), packages.command("kcat", "kcat")
     libraries = re.findall(r"(?:=> )?(/\S+) \(0x", run(["ldd", kcat])[1])
     key = (HERE / "kube/images/mkimage.py").read_text() + "".join(f"{p} {os.stat(p).st_mtime}" for p in [busybox, kcat, *libraries])
@@ -357,7 +380,7 @@ def reachable(address):
         return False
 
 
-# --- what objects and samples say
+# --- Reading conditions and metrics
 
 def condition(thing, kind):
     return next((c for c in thing.get("status", {}).get("conditions", []) if c["type"] == kind), None)
@@ -369,7 +392,7 @@ def pod_ready(pod):
 
 
 def incarnation(pod):
-    """What changes when a pod or its container is another one."""
+    """Returns a value that changes when the Pod is recreated or one of its containers restarts."""
     return pod["metadata"]["uid"], [c.get("containerID") for c in pod["status"].get("containerStatuses", [])]
 
 
@@ -385,6 +408,6 @@ def samples(text):
 
 
 def sum_of(scraped, name, **labels):
-    """The samples of a name whose labels contain these, added up; None if there is none."""
+    """Returns the sum of the samples of `name` that have these labels, or None if there are none."""
     values = [v for have, v in scraped.get(name, {}).items() if set(labels.items()) <= have]
     return sum(values) if values else None

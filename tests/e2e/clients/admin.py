@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
-"""What kcat can't do: admin.py BOOTSTRAP VERB …; the answer is JSON, except of keep-producing.
+"""Performs the client operations that kcat lacks.
 
-    describe TOPIC                configuration that isn't default, by name
-    effective TOPIC KEY           the value that applies to the topic, wherever it is set
-    configure TOPIC KEY VALUE     sets one
-    delete TOPIC
-    racks                         of the brokers, by id
-    consume TOPIC GROUP COUNT     reads that many records with a group, commits, leaves
-    keep-producing TOPIC          prints each value once it is acknowledged by acks=all, until a line or the end comes on stdin
+The usage is `admin.py BOOTSTRAP COMMAND ARGUMENT...`. All commands except keep-producing print JSON.
+
+  describe TOPIC              Prints the settings that are set on the topic itself.
+  effective TOPIC KEY         Prints the value that applies to the topic, wherever it is set.
+  configure TOPIC KEY VALUE   Changes one setting of the topic.
+  delete TOPIC                Deletes the topic.
+  racks                       Prints the rack of each broker.
+  consume TOPIC GROUP COUNT   Reads COUNT records in a group, commits, and prints their values.
+  keep-producing TOPIC        Produces with acks=all and prints each acknowledged value. A line or the end
+                              of standard input stops it.
 """
 
 import json
@@ -19,7 +22,7 @@ from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, C
 
 
 def admin(bootstrap):
-    """To be held until its futures are done: they die with it."""
+    """Returns an AdminClient. The caller must keep a reference to it until all its futures have completed."""
     return AdminClient({"bootstrap.servers": bootstrap})
 
 
@@ -69,7 +72,7 @@ def consume(bootstrap, topic, group, count):
             raise KafkaException(message.error())
         values.append(message.value().decode())
         consumer.commit(message, asynchronous=False)
-    # Also where it hasn't come to yet: a partition without a committed offset has no lag.
+    # Also commit the partitions that have not been read yet, so that every partition has a committed offset.
     positions = consumer.position(consumer.assignment())
     for position in positions:
         if position.offset < 0:

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
-"""A producer and a consumer group that run through a whole scenario: shop.py BOOTSTRAP GROUP.
+"""Runs a producer and a consumer group for a whole scenario. The usage is `shop.py BOOTSTRAP GROUP`.
 
-The consumer has librdkafka's default settings, which include auto.offset.reset=latest and a metadata refresh every five
-minutes. The producer is idempotent and refreshes its metadata every second, so it finds new partitions long before
-the consumer does.
+The consumer has librdkafka's default settings, which include auto.offset.reset=latest and a metadata refresh
+every five minutes. The producer is idempotent and refreshes its metadata every second, so it finds new
+partitions long before the consumer does.
 
-A line on standard input is a JSON object that maps topics to their new load, in records per second:
-a list gives the rate of each partition, and a number lets the producer choose the partitions.
-The line `join` adds a second consumer to the group. The rebalance makes the consumers refresh their metadata.
+A line on standard input is a JSON object that maps topics to their new load, in records per second. A list
+gives the rate of each partition, and a number lets the producer choose the partitions. The line `join` adds a
+second consumer to the group. The rebalance makes the consumers refresh their metadata.
+
 Five times a second, the program prints a JSON object with its counts for each topic.
 """
 

@@ -1,7 +1,8 @@
-# Sourced by what runs inside the lab's namespaces: components as processes, each with a pid, a log and its command line.
-# Needs STATE (the lab's directory) and RUN (what vanishes with the lab: /run/kubelab).
+# Functions that manage the lab's components. Each component is a process with a pid file, a log and a saved
+# command line. Scripts that run inside the lab's namespaces source this file. They must set STATE to the
+# lab's directory, and RUN to a directory that disappears with the lab (/run/kubelab).
 
-start() { # NAME COMMAND...
+start() { # start NAME COMMAND... runs a component in the background.
   local name=$1
   shift
   printf '%q ' "$@" >"$RUN/$name.command"
@@ -9,17 +10,17 @@ start() { # NAME COMMAND...
   echo $! >"$RUN/$name.pid"
 }
 
-restart() { # NAME: again with the same command line
+restart() { # restart NAME starts a stopped component with its previous command line.
   local command
   command=$(<"$RUN/$1.command")
   eval "start $1 $command"
 }
 
-stop() { # NAME [SIGNAL]: returns when it is gone
+stop() { # stop NAME [SIGNAL] signals a component and waits until it has exited.
   local pid
   pid=$(<"$RUN/$1.pid")
   kill -s "${2:-TERM}" "$pid" 2>/dev/null || true
-  # `tail --pid` looks every 0.1 s and ends with the process; what doesn't stop in time is killed.
+  # `tail --pid` polls every 0.1 s and exits with the process. After 15 s, the process is killed.
   timeout 15 tail --pid="$pid" --sleep-interval=0.1 -f /dev/null || { kill -9 "$pid"; echo "$1 did not stop, killed"; }
   rm -f "$RUN/$1.pid"
 }
@@ -35,7 +36,7 @@ all_alive() {
   done
 }
 
-wait_for() { # SECONDS WHAT COMMAND...
+wait_for() { # wait_for SECONDS DESCRIPTION COMMAND... polls until the command succeeds, or exits.
   local end=$((SECONDS + $1)) what=$2
   shift 2
   until "$@" >/dev/null 2>&1; do

@@ -1,7 +1,8 @@
-"""A real Kubernetes on one machine, in namespaces of its own: see README.md.
+"""Runs a real Kubernetes cluster on one machine. See README.md.
 
-The lab lives in a network, a mount and a pid namespace, so its ports, addresses, packet filters and mounts touch nothing of
-the machine's, and all of it ends with one process. What remains outside: a directory of state, and control groups.
+The lab has its own network, mount and PID namespaces. Its ports, addresses, packet filters and mounts
+therefore do not affect the machine, and killing one process stops all of it. Only its state directory and its
+control groups are visible outside.
 """
 
 import contextlib
@@ -19,9 +20,9 @@ from harness.process import Failure, run
 from harness.scenario import eventually
 
 HERE = pathlib.Path(__file__).resolve().parent
-RUN = "/run/kubelab"  # inside the mount namespace
+RUN = "/run/kubelab"  # This path is inside the lab's mount namespace.
 
-# Kernel settings that belong to no namespace: a kubelet sets them, here on a copy.
+# The kubelet changes these kernel settings, which are not namespaced. The lab mounts copies over them.
 _SETTINGS = ["vm/overcommit_memory", "vm/panic_on_oom", "kernel/panic", "kernel/panic_on_oops", "kernel/keys/root_maxkeys",
              "kernel/keys/root_maxbytes"]
 
@@ -72,12 +73,12 @@ def _make_base_images(directory):
 
 
 def image(tar, name, *arguments):
-    """A docker archive from local files, see images/mkimage.py."""
+    """Builds a Docker archive from local files. See images/mkimage.py for the arguments."""
     run([sys.executable, HERE / "images/mkimage.py", tar, name, *arguments])
 
 
 class Lab:
-    """One cluster, by name; several may be up at a time. Every method may raise Failure."""
+    """Controls one named cluster. Labs with different names can run at the same time. Errors raise Failure."""
 
     def __init__(self, name="default"):
         self.name = name
@@ -90,14 +91,17 @@ class Lab:
         return [d.name for d in sorted((self.state / "data").glob("n[1-9]"))]
 
     def up(self, nodes=1, mode="all", images=()):
-        """Starts it from nothing, with these image archives on every node. A lab of this name that is up is taken down."""
+        """Starts a new cluster and imports `images` on every node.
+
+        Stops a running lab of the same name first.
+        """
         if os.geteuid() != 0:
             raise Failure("a Kubernetes with kubelets needs root")
         binaries = programs()
         self.down()
         for part in ("images", "logs", "settings"):
             (self.state / part).mkdir(parents=True)
-        self.state.chmod(0o700)  # it holds keys
+        self.state.chmod(0o700)  # The directory holds private keys.
         for i, archive in enumerate(images):
             os.link(archive, self.state / f"images/{i}.tar") if _same_device(archive, self.state) else shutil.copy(
                 archive, self.state / f"images/{i}.tar")
@@ -122,7 +126,7 @@ class Lab:
             children = pathlib.Path(f"/proc/{holder.pid}/task/{holder.pid}/children").read_text().split()
             return children and _is(children[0], str(binaries / "pause")) and children[0]
 
-        pid = eventually(first_process, "the lab's namespaces", timeout_s=120, interval_s=0.01)
+        pid = eventually(first_process, "the lab's namespaces are created", timeout_s=120, interval_s=0.01)
         if pid == "none":
             raise Failure(f"no namespaces for the lab: {(self.state / 'logs/namespaces.log').read_text()}")
         (self.state / "pid").write_text(pid)
@@ -138,7 +142,7 @@ class Lab:
         return pid if _is(pid, "/pause") else None
 
     def first_pid(self):
-        """The first process of its namespaces."""
+        """Returns the pid of the lab's init process, as seen from outside. Raises Failure if the lab is down."""
         pid = self._pid()
         if pid is None:
             raise Failure(f"the lab {self.name!r} is not up")
@@ -148,34 +152,40 @@ class Lab:
         return ["nsenter", "-t", self.first_pid(), *[f"-{n}" for n in namespaces]]
 
     def argv(self, *command):
-        """The command line that runs `command` in the lab's network with its KUBECONFIG; files are the machine's."""
+        """Returns a command line that runs `command` in the lab's network namespace, with KUBECONFIG set.
+
+        The command sees the machine's file system, not the lab's mounts.
+        """
         return [*self._inside("n"), "env", f"KUBECONFIG={self.kubeconfig}", f"PATH={programs()}:{os.environ['PATH']}",
                 *[str(c) for c in command]]
 
     def run(self, *command, **options):
-        """(exit code, stdout, stderr) of a command in the lab's network, see harness.process.run."""
+        """Runs a command in the lab's network and returns (exit code, stdout, stderr).
+
+        See harness.process.run.
+        """
         return run(self.argv(*command), **options)
 
     def shell(self, script, **options):
-        """A script inside all of the lab's namespaces, with component.sh read."""
+        """Runs a script in all of the lab's namespaces, after sourcing component.sh, and returns its output."""
         prefix = f"set -euo pipefail; STATE={self.state} RUN={RUN}; . {HERE}/component.sh; "
         return run([*self._inside("mnp"), "bash", "-c", prefix + script], **options)[1]
 
     def restart(self, component, signal_name="TERM"):
-        """Stops a component (etcd, kube-apiserver, kubelet-n1, …) and starts it with the same command line."""
+        """Restarts a component, such as etcd, kube-apiserver or kubelet-n1, with the same command line."""
         self.shell(f"stop {component} {signal_name}; restart {component}")
 
     def cut_off(self, node):
-        """From now on nothing reaches the node's pods and nothing leaves them, and its kubelet is gone; they run on."""
+        """Kills the node's kubelet and drops all packets to and from its Pods. The Pods keep running."""
         self.shell(f"stop kubelet-{node} KILL; " + self._packets("-I", node))
 
     def stop_pods(self, node):
-        """Of a node that is cut off: its processes are gone, too."""
+        """Kills all containers of a node that is cut off."""
         for task in self.ctr(node, "tasks", "list", "--quiet").split():
             self.ctr(node, "tasks", "kill", "--all", "-s", "SIGKILL", task)
 
     def power_on(self, node):
-        """After cut_off(), whether its pods were stopped or not."""
+        """Undoes cut_off(), whether or not stop_pods() was called."""
         self.shell(self._packets("-D", node) + f"; restart kubelet-{node}")
 
     @staticmethod
@@ -189,19 +199,21 @@ class Lab:
             self.ctr(node, "images", "import", archive)
 
     def ctr(self, node, *arguments):
-        """containerd's ctr on a node, in the namespace of Kubernetes."""
+        """Runs containerd's ctr on a node, in the k8s.io namespace, and returns its output."""
         return run([*self._inside("mnp"), "ctr", "--address", f"{RUN}/{node}/containerd.sock", "-n", "k8s.io", *arguments])[1]
 
     def signal_container(self, node, container, name):
-        """A signal ("SIGKILL") to its first process; the kubelet finds out by itself."""
+        """Sends a signal such as "SIGKILL" to a container's main process, without going through the kubelet."""
         self.ctr(node, "tasks", "kill", "-s", name, container)
 
     def down(self):
-        """Ends everything and removes the state. Idempotent."""
+        """Stops the lab and removes its state. Safe to call more than once."""
         pid = self._pid()
         if pid is not None:
-            os.kill(int(pid), signal.SIGKILL)  # the first process of a pid namespace takes all others along
-            eventually(lambda: not pathlib.Path(f"/proc/{pid}").exists() or _is_zombie(pid), "the lab's end", timeout_s=120)
+            # Killing the init process of a PID namespace kills all other processes in it.
+            os.kill(int(pid), signal.SIGKILL)
+            eventually(lambda: not pathlib.Path(f"/proc/{pid}").exists() or _is_zombie(pid),
+                       "the lab's init process exits", timeout_s=120)
         eventually(self._without_control_groups, "the lab's control groups are empty", timeout_s=120)
         shutil.rmtree(self.state, ignore_errors=True)
 
@@ -218,7 +230,7 @@ class Lab:
 
     @contextlib.contextmanager
     def reserved(self):
-        """Waits until no other process uses the lab of this name, and keeps other processes waiting until the context ends."""
+        """Holds an exclusive lock on the lab's name for the duration of the context."""
         self.state.parent.mkdir(parents=True, exist_ok=True)
         with open(self.state.parent / f"{self.name}.lock", "w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)

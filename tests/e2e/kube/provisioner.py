@@ -66,7 +66,7 @@ def reclaim(volume):
 
 
 def watch(kind, handle):
-    """Calls handle(object) for every change. A new watch begins with all existing objects, which retries failed work."""
+    """Calls handle(object) for every change. A new watch replays all objects, which retries failed work."""
     while True:
         try:
             with request("GET", f"{kind}?watch=true&resourceVersion=0") as events:

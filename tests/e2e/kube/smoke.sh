@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# With the lab up, by `lab smoke`: pods with volumes, names, services, probes, restarts, validation by a CRD. About 20 s.
+# Checks Pods with volumes, DNS, Services, probes, restarts and CRD validation in a running lab. Start it with
+# `lab smoke`. It takes about 20 s.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=component.sh
 STATE='' RUN=/nonexistent . "$here/component.sh"
-all_alive() { true; } # the components' pids are those of another namespace
+all_alive() { true; } # The components cannot be checked here, because their pids belong to another namespace.
 trap 'echo "smoke failed at line $LINENO: $BASH_COMMAND" >&2' ERR
 
 kubectl apply -f "$here/smoke" >/dev/null

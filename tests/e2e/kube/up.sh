@@ -1,29 +1,36 @@
 #!/usr/bin/env bash
-# Starts a small real Kubernetes, all of it as processes: etcd, kube-apiserver, kube-controller-manager, kube-scheduler,
-# kube-proxy, for each node a containerd and a kubelet, CoreDNS as a pod, a provisioner of node-local volumes.
+# Starts a small Kubernetes cluster. etcd, kube-apiserver, kube-controller-manager, kube-scheduler,
+# kube-proxy, the volume provisioner, and a containerd and a kubelet for each node run as processes. CoreDNS
+# runs as a Pod.
 #
-#   up.sh all|control     control: API server, controllers and etcd only, no containers
+#   up.sh all      Starts everything.
+#   up.sh control  Starts only etcd, the API server and the controllers.
 #
-# Runs inside the namespaces that lab.py made (network, mounts, pids), so ports, addresses, packet filters and mounts are
-# the lab's own and vanish with it. From the environment: BIN (programs and base images), STATE (the lab's directory),
-# RUN, NODES (1 to 9 kubelets, each with its containerd, pod network, bridge and control group), CGROUP.
-# PYTHON is the interpreter for the volume provisioner.
+# The script runs inside the network, mount and PID namespaces that lab.py has created, so its ports,
+# addresses, packet filters and mounts disappear with the lab. It reads these environment variables:
+#
+#   BIN     The directory of the programs and the base images.
+#   STATE   The lab's state directory.
+#   RUN     The directory for pid files and sockets.
+#   NODES   The number of nodes, from 1 to 9. Each has its own Pod network, bridge and control group.
+#   CGROUP  The lab's control group.
+#   PYTHON  The interpreter for the volume provisioner.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=component.sh
 . "$here/component.sh"
 mode=$1
 data=$STATE/data logs=$STATE/logs pki=$STATE/pki conf=$STATE/conf
-host_bridge=kubelab-n api_ip=10.245.0.254 # node addresses 10.245.0.1 and on live on this bridge
+host_bridge=kubelab-n api_ip=10.245.0.254 # This bridge carries the node addresses, which start at 10.245.0.1.
 pods=10.244 services=10.96.0.0/16 balancers=10.97.0.0/24 service_api=10.96.0.1 service_dns=10.96.0.10
 api=https://127.0.0.1:6443
 mkdir -p "$data/volumes" "$RUN" "$logs" "$pki" "$conf"
 
 kubectl() { "$BIN/kubectl" --kubeconfig="$conf/admin.kubeconfig" "$@"; }
 
-# --- certificates and kubeconfigs
+# --- Certificates and kubeconfigs
 
-certificate() { # NAME SUBJECT ALTERNATIVE-NAMES USAGE
+certificate() { # The arguments are NAME SUBJECT ALTERNATIVE-NAMES USAGE.
   local path=$pki/$1
   [[ ! -f $path.crt ]] || return 0
   openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout "$path.key" -subj "$2" -out "$path.csr"
@@ -32,7 +39,7 @@ certificate() { # NAME SUBJECT ALTERNATIVE-NAMES USAGE
     -extfile "$path.ext" -out "$path.crt"
 } 2>>"$logs/openssl.log"
 
-kubeconfig() { # NAME
+kubeconfig() { # The argument is the name of the client certificate.
   cat >"$conf/$1.kubeconfig" <<YAML
 apiVersion: v1
 kind: Config
@@ -63,11 +70,12 @@ make_certificates() {
   done
 }
 
-# --- nodes
+# --- Nodes
 
-make_control_group() { # CGROUP/NODE
+make_control_group() { # The argument is CGROUP/NODE.
   local root
-  if [[ -f /sys/fs/cgroup/cgroup.controllers ]]; then # version 2: one tree, children get what their parent hands down
+  # cgroup v2 has one tree, in which each parent must enable the controllers for its children.
+  if [[ -f /sys/fs/cgroup/cgroup.controllers ]]; then
     mkdir -p "/sys/fs/cgroup/$1"
     for root in /sys/fs/cgroup "/sys/fs/cgroup/$CGROUP"; do
       sed 's/\(^\| \)/\1+/g' "$root/cgroup.controllers" >"$root/cgroup.subtree_control"
@@ -75,7 +83,7 @@ make_control_group() { # CGROUP/NODE
     return
   fi
   local group
-  for root in /sys/fs/cgroup/*/; do # version 1: one tree for each controller
+  for root in /sys/fs/cgroup/*/; do # cgroup v1 has one tree for each controller.
     for group in "$root/$CGROUP" "$root/$1"; do
       [[ -d $group ]] && continue
       mkdir "$group"
@@ -86,7 +94,7 @@ make_control_group() { # CGROUP/NODE
   done
 }
 
-start_containerd() { # NUMBER
+start_containerd() { # The argument is the number of the node.
   local i=$1 n=n$1
   mkdir -p "$conf/$n/cni" "$RUN/$n"
   ip addr replace "10.245.0.$i/32" dev $host_bridge
@@ -97,7 +105,7 @@ start_containerd() { # NUMBER
            "routes": [{"dst": "0.0.0.0/0"}]}},
  {"type": "portmap", "capabilities": {"portMappings": true}}]}
 JSON
-  # restrict_oom_score_adj: without CAP_SYS_RESOURCE a score below our own can't be set.
+  # restrict_oom_score_adj is needed because lowering the OOM score requires CAP_SYS_RESOURCE.
   cat >"$conf/$n/containerd.toml" <<TOML
 version = 2
 root = "$data/$n/containerd"
@@ -125,7 +133,7 @@ TOML
   start "containerd-$n" containerd --config "$conf/$n/containerd.toml"
 }
 
-import_images() { # NUMBER
+import_images() { # The argument is the number of the node.
   local tar
   wait_for 300 "containerd of n$1 serves" ctr --address "$RUN/n$1/containerd.sock" version
   for tar in "$BIN"/*.tar "$STATE"/images/*.tar; do
@@ -133,7 +141,7 @@ import_images() { # NUMBER
   done
 }
 
-start_kubelet() { # NUMBER
+start_kubelet() { # The argument is the number of the node.
   local i=$1 n=n$1
   mkdir -p "$data/$n/kubelet" "$data/$n/manifests" "$data/$n/pod-logs"
   certificate "kubelet-$n" "/O=system:nodes/CN=system:node:$n" "" clientAuth
@@ -174,7 +182,7 @@ YAML
     --hostname-override="$n" --node-ip="10.245.0.$i" --node-labels="topology.kubernetes.io/zone=zone-$n" --root-dir="$data/$n/kubelet" --cert-dir="$data/$n/kubelet-pki" --v=2
 }
 
-start_kube_proxy() { # one for all nodes: they share the lab's network namespace
+start_kube_proxy() { # One kube-proxy serves all nodes, because they share a network namespace.
   cat >"$conf/kube-proxy.yaml" <<YAML
 apiVersion: kubeproxy.config.k8s.io/v1alpha1
 kind: KubeProxyConfiguration
@@ -190,14 +198,14 @@ YAML
   start kube-proxy "$BIN/kube-proxy" --config="$conf/kube-proxy.yaml" --v=1
 }
 
-# --- control plane
+# --- Control plane
 
 start_api_server() {
   start etcd "$BIN/etcd" --unsafe-no-fsync --name n --data-dir "$data/etcd" \
     --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379 \
     --listen-peer-urls http://127.0.0.1:2380 --initial-advertise-peer-urls http://127.0.0.1:2380 \
     --initial-cluster n=http://127.0.0.1:2380
-  # The API server retries until etcd answers, so they start together.
+  # The API server retries until etcd responds, so both can start at the same time.
   start kube-apiserver "$BIN/kube-apiserver" \
     --etcd-servers=http://127.0.0.1:2379 \
     --bind-address=0.0.0.0 --secure-port=6443 --advertise-address="$api_ip" \
@@ -245,8 +253,10 @@ main() {
   ip link add $host_bridge type bridge
   ip link set $host_bridge up
   ip addr add $api_ip/32 dev $host_bridge
-  ip route add $services dev $host_bridge src $api_ip # the API server calls Services (aggregation); kube-proxy sends it on
-  ip route add $balancers dev $host_bridge src $api_ip # as will clients of load balancers, whose addresses a scenario gives out
+  # The API server needs a route to Services for aggregated APIs. kube-proxy's rules forward the packets.
+  ip route add $services dev $host_bridge src $api_ip
+  # Clients need a route to the load balancer addresses that a test assigns.
+  ip route add $balancers dev $host_bridge src $api_ip
   if [[ $mode == all ]]; then
     sysctl -qw net.ipv4.ip_forward=1 net.bridge.bridge-nf-call-iptables=1
     for i in $(seq "$NODES"); do start_containerd "$i"; done

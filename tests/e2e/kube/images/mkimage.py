@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Makes a docker archive from local files, without a registry or a container engine.
+"""Builds a Docker archive from local files, without a registry or a container engine.
 
-    mkimage.py OUT.tar NAME:TAG [--entrypoint JSON] [--cmd JSON] [--env K=V]… [--user U] [SRC:DEST[:MODE] | LINK->TARGET]…
+  mkimage.py OUT.tar NAME:TAG [--entrypoint JSON] [--cmd JSON] [--env K=V]… [--user U]
+             [SRC:DEST[:MODE] | LINK->TARGET]…
 
-The same input gives the same bytes.
+The same input always produces the same bytes.
 """
 
 import argparse
@@ -21,7 +22,7 @@ GROUP = "root:x:0:\nnogroup:x:65534:\n"
 
 
 class Layer:
-    """A tar in memory whose directories come by themselves."""
+    """Builds a tar archive in memory, and adds missing parent directories automatically."""
 
     def __init__(self):
         self._buffer = io.BytesIO()

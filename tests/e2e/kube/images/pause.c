@@ -1,4 +1,4 @@
-// The first process of a pod and of the lab: waits for orphans, ends when it is told to.
+// The init process of every Pod and of the lab. It reaps orphaned processes, and exits on SIGINT or SIGTERM.
 #include <signal.h>
 #include <stddef.h>
 #include <sys/wait.h>
