@@ -1,1 +1,1 @@
-"""Tests that run real Kafka clients, Apache's tools and Apache Kafka itself against Dohle. See README.md."""
+"""Runs real Kafka clients, Apache's tools and Apache Kafka itself against Dohle. See README.md."""

@@ -1,4 +1,4 @@
-"""A client for the HTTP endpoint on which a Dohle broker serves its metrics and health checks."""
+"""Provides a client for the HTTP endpoint on which a Dohle broker serves its metrics and health checks."""
 
 import http.client
 import re
@@ -11,7 +11,7 @@ LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\]|\\.)*)"(?:,|$)')
 
 
 class Admin:
-    """The HTTP side of a broker that was started with metrics.port=0."""
+    """Sends HTTP requests to a broker that was started with metrics.port=0."""
 
     def __init__(self, broker):
         self.broker = broker
@@ -25,7 +25,7 @@ class Admin:
         return found[-1] if found else None
 
     def ask(self, path, method="GET"):
-        """(status, headers, body)"""
+        """Sends a request and returns (status, headers, body)."""
         connection = http.client.HTTPConnection("localhost", self.port, timeout=120 * PATIENCE)
         try:
             connection.request(method, path)
@@ -36,13 +36,13 @@ class Admin:
 
     def scrape(self):
         status, headers, text = self.ask("/metrics")
-        equal(200, status, "status of /metrics")
-        equal("text/plain; version=0.0.4; charset=utf-8", headers["Content-Type"], "content type")
+        equal(200, status, "the HTTP status of /metrics")
+        equal("text/plain; version=0.0.4; charset=utf-8", headers["Content-Type"], "the content type of /metrics")
         return Scrape(text)
 
 
 class Scrape:
-    """The samples of one scrape; parsing is strict."""
+    """Parses a metrics page. Raises Failure for a malformed line, a duplicate family or a duplicate series."""
 
     def __init__(self, text):
         self.text = text
@@ -51,15 +51,15 @@ class Scrape:
         for line in text.splitlines():
             if line.startswith("# TYPE "):
                 _, _, name, kind = line.split(" ")
-                check(name not in self.families, f"two families {name}")
+                check(name not in self.families, f"the metric family {name} is declared twice")
                 self.families[name] = kind
             elif not line.startswith("# HELP "):
                 match = SAMPLE.match(line)
-                check(match, f"no sample: {line!r}")
+                check(match, f"the line is not a valid sample: {line!r}")
                 labels = match.group(2) or ""
-                check("".join(m.group(0) for m in LABEL.finditer(labels)) == labels, f"labels of {line!r}")
+                check("".join(m.group(0) for m in LABEL.finditer(labels)) == labels, f"the labels are malformed in {line!r}")
                 key = (match.group(1), frozenset(LABEL.findall(labels)))
-                check(key not in self.samples, f"twice: {line!r}")
+                check(key not in self.samples, f"the series appears twice: {line!r}")
                 self.samples[key] = float(match.group(3))
 
     def get(self, name, **labels):

@@ -1,4 +1,4 @@
-"""The fixtures of the interop suite."""
+"""Defines the fixtures of the interop suite."""
 
 import contextlib
 
@@ -9,14 +9,14 @@ from interop.testbed import Testbed
 
 @pytest.fixture
 def testbed(pytestconfig, broker_kind, seed, tmp_path):
-    """The testbed of one test."""
+    """Yields a Testbed for one test."""
     with contextlib.closing(Testbed(pytestconfig, broker_kind, seed, tmp_path)) as testbed:
         yield testbed
 
 
 @pytest.fixture(scope="module")
 def module_testbed(request, broker_kind, seed, tmp_path_factory):
-    """The testbed of the brokers and clusters that the tests of a module share."""
+    """Yields the Testbed for the brokers and clusters that the tests of a module share."""
     directory = tmp_path_factory.mktemp(request.path.stem)
     with contextlib.closing(Testbed(request.config, broker_kind, seed, directory)) as testbed:
         yield testbed
@@ -24,13 +24,13 @@ def module_testbed(request, broker_kind, seed, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def module_broker(module_testbed):
-    """One running broker for all tests of a module."""
+    """Returns one running broker for all tests of a module."""
     return module_testbed.new_broker("shared").start()
 
 
 @pytest.fixture
 def broker(module_broker):
-    """The module's broker. It is started again if an earlier test left it dead."""
+    """Returns the module's broker, and restarts it if an earlier test has left it stopped."""
     return module_broker if module_broker.alive() else module_broker.start()
 
 
@@ -45,7 +45,7 @@ def running_grounds():
 
 @pytest.fixture
 def ground(request, module_testbed, running_grounds):
-    """The cluster that the tests of a module share. The module's function new_ground(testbed) defines it.
+    """Yields the cluster that the tests of a module share. The module's new_ground(testbed) defines it.
 
     The cluster is replaced after a failed test, so that one failure does not cause others.
     """

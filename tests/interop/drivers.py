@@ -1,4 +1,4 @@
-"""Runs the client libraries through their driver programs. clients/README.md describes the commands of a driver."""
+"""Runs the client libraries through their driver programs, which clients/README.md describes."""
 
 import os
 import pathlib
@@ -60,7 +60,10 @@ ALL = [
 
 
 class Work:
-    """Runs drivers against a broker or a cluster. As a context manager, it kills the remaining consumers on exit."""
+    """Runs drivers against a broker or a cluster.
+
+    As a context manager, it kills the remaining consumers on exit.
+    """
 
     _count = 0
 
@@ -96,7 +99,7 @@ class Work:
         if not client.tells_offsets:
             return None
         sent = [line.split()[1:] for line in lines if line.startswith("sent ")]
-        equal(end - first, len(sent), "acknowledged records")
+        equal(end - first, len(sent), "the number of acknowledged records")
         return [(int(p), int(o), k) for p, o, k in sent]
 
     def member(self, topic, group, client=None):
@@ -107,7 +110,7 @@ class Work:
 
     def leave(self, member):
         member.process.stdin.close()
-        equal(0, member.finish(120), "exit code of a member that left")
+        equal(0, member.finish(120), "the exit code of a member that left its group")
 
 
 def key(i):
@@ -146,7 +149,7 @@ def check_order(got, keys=True):
     """Checks that offsets are consecutive and, with `keys`, that the values of each key are in the order of sending."""
     next_offset, last_of_key = {}, {}
     for partition, offset, k, v in got:
-        equal(next_offset.get(partition, offset), offset, f"offset in partition {partition}")
+        equal(next_offset.get(partition, offset), offset, f"the next offset in partition {partition}")
         next_offset[partition] = offset + 1
         i = int(v.split("-")[1])
         check(not keys or i > last_of_key.get(k, -1), f"value {i} of key {k} came after {last_of_key.get(k)}")

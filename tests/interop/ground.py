@@ -1,4 +1,4 @@
-"""The fixture of the cluster tests: the nodes, the clients that put load on them, and the final consistency checks."""
+"""Provides the fixture of the cluster tests, with its nodes, load generators and final consistency checks."""
 
 from harness import broker as brokers
 from harness import history, log_files, packages
@@ -20,7 +20,10 @@ def stream_argv(client):
 
 
 class Ground:
-    """A cluster with its load generators and tools. As a context manager, it starts the cluster and stops everything on exit."""
+    """Controls a cluster with its load generators and tools.
+
+    As a context manager, it starts the cluster and stops everything on exit.
+    """
 
     _made = 0
 
@@ -78,7 +81,7 @@ class Ground:
         return stream
 
     def load(self, topic, partitions=3, **options):
-        """librdkafka and Java on one topic, each with a group of its own, all under way."""
+        """Starts a stream of each selected client on the topic, and waits until all of them make progress."""
         for client in self.testbed.streams:
             self.stream(client, topic, partitions, **options)
         self.progress("at first", 90)
@@ -88,7 +91,7 @@ class Ground:
             stream.await_progress(what, timeout_s)
 
     def read_all(self, topic, partitions=3):
-        """{partition: [(offset, value)]} by librdkafka, from the beginning to the end."""
+        """Reads the whole topic with kcat, and returns {partition: [(offset, value)]}."""
         kcat = packages.command("kcat", "kcat")
         logs = {}
         for p in range(partitions):
@@ -98,7 +101,10 @@ class Ground:
         return logs
 
     def settle(self, topic, partitions=3):
-        """Ends the streams, and checks what they saw against the logs, and the replicas against each other."""
+        """Stops the streams, checks their histories against the logs, and compares the replicas.
+
+        Returns the records whose sending failed.
+        """
         self.cluster.check_alive()
         for stream in self.streams:
             stream.drain()
@@ -117,30 +123,35 @@ class Ground:
         return refused
 
     def _repeating(self, streams):
-        """Of a batch that came behind a refused one Apache's leaders say that it is out of order. librdkafka begins a new epoch then, in all partitions, and
-        writes there a second time what it has no answer for yet (confluentinc/librdkafka#4953)."""
+        """Returns the names of the idempotent streams that may have written duplicates.
+
+        An Apache Kafka leader rejects a batch as out of order if it follows a rejected one. librdkafka then
+        starts a new producer epoch in all partitions, and resends the unacknowledged records
+        (confluentinc/librdkafka#4953).
+        """
         if not any(b"OutOfOrderSequenceException" in log.read_bytes() for log in self.directory.glob("*/apache.log")):
             return set()
         return {stream.name for stream in streams if stream.name.startswith("librdkafka")}
 
     def check_replicas(self, topic, partition):
-        """Byte for byte below the high watermark."""
+        """Checks that all replicas are identical below the high watermark, and returns the bytes compared."""
         high_watermark = self.state.high_watermark(topic, partition)
         replicas = self.state.partitions(topic)[partition].replicas
         return log_files.check_equal_below({f"node {i} ({self.nodes[i].kind})": self.nodes[i].partition_directory(topic, partition) for i in replicas},
                                            high_watermark, f"{topic}-{partition}")
 
     def check_internal_replicas(self):
-        """The same of the groups' topic."""
+        """Checks that the replicas of __consumer_offsets are identical below the high watermark."""
         for partition in self.state.partitions("__consumer_offsets"):
             self.check_replicas("__consumer_offsets", partition)
 
     def check_metadata_logs(self):
-        """All nodes hold the same metadata, byte for byte, below the high watermark that the leader tells."""
+        """Checks that the metadata logs of all nodes are identical below the quorum's high watermark."""
         quorum = self.state.quorum()
         directories = {f"node {node.node_id} ({node.kind})": node.data / "__cluster_metadata-0" for node in self.nodes.values()}
-        eventually(lambda: self._metadata_at(quorum.high_watermark), "all nodes have the metadata")
-        check(log_files.check_equal_below(directories, quorum.high_watermark, "__cluster_metadata") > 0, "no metadata in common")
+        eventually(lambda: self._metadata_at(quorum.high_watermark), "all nodes have replicated the metadata log")
+        check(log_files.check_equal_below(directories, quorum.high_watermark, "__cluster_metadata") > 0,
+              "the nodes have no metadata batches in common")
 
     def _metadata_at(self, high_watermark):
         found = {node.node_id: log_files.batches(node.data / "__cluster_metadata-0") for node in self.nodes.values()}

@@ -1,4 +1,4 @@
-"""The command-line options of the interop, chaos and soak suites. pytest.ini loads this module as a plugin."""
+"""Defines the command-line options of the interop, chaos and soak suites. pytest.ini loads it as a plugin."""
 
 import argparse
 

@@ -1,4 +1,4 @@
-"""Runs tests/topics/live_test.cc, which tests the operator's admin client (lib/kafka/client/admin.h), against a broker."""
+"""Runs tests/topics/live_test.cc against a broker, to test the operator's admin client."""
 
 import os
 

@@ -27,7 +27,9 @@ def work(broker, client):
 def _await_leaders(work, topic):
     """Waits until all partitions of a new topic can be read.
 
-    Until its leader has opened a partition, a producer could have its first batch rejected and its second one appended."""
+    Until the leader has opened a partition, it could reject a producer's first batch and append the second
+    one.
+    """
     argv = [packages.command("kcat", "kcat"), "-b", work.environment["BOOTSTRAP"], "-C", "-t", topic, "-o", "beginning", "-e", "-q"]
     eventually(lambda: run_process(argv), f"all partitions of {topic} can be read")
 
@@ -43,17 +45,19 @@ def test_produce_consume_resume(work):
         end += 200
     member = work.member(topic, group)
     got = await_records(member, end)
-    equal(sorted((key(i), value(i)) for i in range(end)), sorted((k, v) for _, _, k, v in got), "keys and values")
+    equal(sorted((key(i), value(i)) for i in range(end)), sorted((k, v) for _, _, k, v in got), "the keys and values")
     check_order(got)
     if work.client.tells_offsets:
-        equal(sorted((p, o, key(i), value(i)) for i, (p, o, _) in enumerate(sent)), sorted(got), "where each record was put")
+        equal(sorted((p, o, key(i), value(i)) for i, (p, o, _) in enumerate(sent)), sorted(got),
+              "the partition and offset of each record")
     work.leave(member)
-    equal(end, len(records(member.lines)), "records until it left")
+    equal(end, len(records(member.lines)), "the number of records that the member read before it left")
     work.produce(topic, "none", end, end + 30)
     member = work.member(topic, group)
     got = await_records(member, 30)
     work.leave(member)
-    equal(sorted(value(i) for i in range(end, end + 30)), sorted(r[3] for r in records(member.lines)), "after coming back")
+    equal(sorted(value(i) for i in range(end, end + 30)), sorted(r[3] for r in records(member.lines)),
+          "the values that the group read after resuming")
 
 
 @_for_each(ALONE)
@@ -64,22 +68,24 @@ def test_two_members_one_killed(work):
     two = work.member(topic, group)
     two.wait_for(lambda _: assignment(two) and len(assignment(two)) == 2, "two partitions for the second member")
     one.wait_for(lambda _: len(assignment(one)) == 2, "two partitions for the first member")
-    equal([0, 1, 2, 3], sorted(assignment(one) + assignment(two)), "partitions of both")
+    equal([0, 1, 2, 3], sorted(assignment(one) + assignment(two)), "the partitions of both members")
     work.produce(topic, "none", 0, 100)
-    eventually(lambda: len(records(one.lines)) + len(records(two.lines)) >= 100, "100 records for both")
+    eventually(lambda: len(records(one.lines)) + len(records(two.lines)) >= 100, "the members read 100 records together")
     got = records(one.lines) + records(two.lines)
-    equal(sorted(value(i) for i in range(100)), sorted(r[3] for r in got), "values, each once")
+    equal(sorted(value(i) for i in range(100)), sorted(r[3] for r in got), "the values that both members read")
     for member in (one, two):
-        check({r[0] for r in records(member.lines)} <= set(assignment(member)), "a record of a partition that it does not have")
+        check({r[0] for r in records(member.lines)} <= set(assignment(member)),
+              "a member read a record from a partition that is not assigned to it")
     # Wait for the victim's last commit, because the survivor would otherwise read its records again.
-    eventually(lambda: _committed_all(work, topic, group), "everything committed")
+    eventually(lambda: _committed_all(work, topic, group), "all records are committed")
     two.kill()
     one.wait_for(lambda _: assignment(one) == [0, 1, 2, 3], "all partitions again for the survivor", 30)
     before = len(records(one.lines))
     work.produce(topic, "none", 100, 200)
-    eventually(lambda: len(records(one.lines)) >= before + 100, "100 more records")
+    eventually(lambda: len(records(one.lines)) >= before + 100, "the surviving member reads 100 more records")
     work.leave(one)
-    equal(sorted(value(i) for i in range(100, 200)), sorted(r[3] for r in records(one.lines)[before:]), "values for the survivor")
+    equal(sorted(value(i) for i in range(100, 200)), sorted(r[3] for r in records(one.lines)[before:]),
+          "the values that the surviving member read")
 
 
 def _committed_all(work, topic, group):
@@ -94,11 +100,11 @@ def test_create_and_delete(work):
     work.produce(topic, "none", 0, 10)
     work.drive("delete", topic)
     code, _, err = run_process(work.client.command("delete", topic), env=work.environment, check=False)
-    check(code != 0, f"the second deletion did not fail: {err}")
+    check(code != 0, f"deleting the topic a second time did not fail: {err}")
 
 
 class SharedTopic:
-    """A topic to which each of the writers has written with each of the codecs."""
+    """Creates a topic, and writes records to it with each of the writers and each of the codecs."""
 
     def __init__(self, broker, writers, codecs):
         self._first_reading = None
@@ -116,10 +122,10 @@ class SharedTopic:
         await_records(member, self.count)
         work.leave(member)
         got = records(member.lines)
-        equal(sorted(value(i) for i in range(self.count)), sorted(r[3] for r in got), "values")
+        equal(sorted(value(i) for i in range(self.count)), sorted(r[3] for r in got), "the values")
         check_order(got, keys=False)
         self._first_reading = self._first_reading or sorted(got)
-        equal(self._first_reading, sorted(got), "the same records at the same places for every reader")
+        equal(self._first_reading, sorted(got), "the records and offsets, compared with the first reader")
 
 
 @pytest.fixture(scope="class")
@@ -131,7 +137,7 @@ class TestCrossNoneGzip:
     CLIENTS, CODECS = drivers.ALL, ["none", "gzip"]
 
     def test_written_by_all(self, shared_topic):
-        """The fixture does the work: it fails unless every writer's records are acknowledged."""
+        """The fixture fails unless the records of every writer are acknowledged."""
 
     @_for_each(CLIENTS)
     def test_read_by(self, shared_topic, work):
@@ -142,7 +148,7 @@ class TestCrossSnappyLz4Zstd:
     CLIENTS, CODECS = WITH_ALL_CODECS, ["snappy", "lz4", "zstd"]
 
     def test_written_by_all(self, shared_topic):
-        """The fixture does the work: it fails unless every writer's records are acknowledged."""
+        """The fixture fails unless the records of every writer are acknowledged."""
 
     @_for_each(CLIENTS)
     def test_read_by(self, shared_topic, work):

@@ -23,7 +23,8 @@ def test_produce_and_consume_on_three_brokers(testbed):
             drivers.await_records(member, 400)
             work.leave(member)
         by_java, by_kcat = (drivers.records(member.lines) for member in members)
-        equal(sorted((drivers.key(i), drivers.value(i)) for i in range(400)), sorted(record[2:] for record in by_java), "keys and values")
+        equal(sorted((drivers.key(i), drivers.value(i)) for i in range(400)), sorted(record[2:] for record in by_java),
+              "the keys and values")
         equal(sorted(by_java), sorted(by_kcat), "the records that kcat read")
         drivers.check_order(by_java, keys=False)
         for partition in range(3):

@@ -1,4 +1,4 @@
-"""Tests nodes with two log directories under load: one directory fails, or replicas move between the directories."""
+"""Tests nodes with two log directories under load, when one directory fails or replicas move between them."""
 
 import json
 import re
@@ -10,7 +10,7 @@ from interop.disk import Disk
 from interop.ground import Ground
 
 PARTITIONS = 6
-NEWEST = 30  # metadata.version 4.3-IV0
+NEWEST = 30  # The level of metadata.version 4.3-IV0.
 
 
 def _three_nodes(testbed):
@@ -21,7 +21,7 @@ def _three_nodes(testbed):
 
 
 def _ground(testbed, victim):
-    """Of three nodes, and the disks of one of them."""
+    """Returns a cluster of three nodes, and a Disk that injects faults into the node `victim`."""
     ground = _three_nodes(testbed)
     return ground, Disk(ground.nodes[victim])
 
@@ -31,16 +31,16 @@ def _lying_in(directory, topic):
 
 
 def _lose_one(ground, victim, disk, topic):
-    """The second directory of the victim fails under load, and is repaired."""
+    """Fails the victim's second log directory under load, and then repairs it."""
     kept, lost = (_lying_in(directory, topic) for directory in victim.log_dirs)
-    check(kept and lost, f"all partitions lie in one directory: {kept}, {lost}")
+    check(kept and lost, f"all partitions are in one directory: {kept}, {lost}")
     disk.fails("EIO", victim.log_dirs[1])
     ground.progress("without the directory", 90)
 
     def in_sync():
         return {p for p, partition in ground.state.partitions(topic).items() if victim.node_id in partition.isr}
-    eventually(lambda: in_sync() == kept, f"node {victim.node_id} is in sync with {kept} alone", 60)
-    check(victim.alive(), "the broker ended")
+    eventually(lambda: in_sync() == kept, f"node {victim.node_id} is in the ISR of only the partitions {kept}", 60)
+    check(victim.alive(), "the broker exited although one log directory still works")
     victim.kill()
     disk.is_well()
     victim.start()
@@ -55,7 +55,7 @@ def test_one_of_two_fails(testbed):
         topic = ground.topic("spread", PARTITIONS)
         ground.load(topic, PARTITIONS)
         _lose_one(ground, ground.nodes[2], disk, topic)
-        equal([], ground.settle(topic, PARTITIONS), "refused records")
+        equal([], ground.settle(topic, PARTITIONS), "the records whose sending failed")
 
 
 def _metadata_version(ground):
@@ -63,7 +63,9 @@ def _metadata_version(ground):
 
 
 def test_one_fails_after_an_upgrade(testbed):
-    """The cluster starts at a metadata.version without directory assignments (before 3.7-IV2) and is upgraded without a restart."""
+    """A directory fails after a live upgrade from a metadata.version without directory assignments (before
+    3.7-IV2).
+    """
     ground, disk = _ground(testbed, 3)
     ground.cluster.release = "3.6"
     with ground:
@@ -71,15 +73,15 @@ def test_one_fails_after_an_upgrade(testbed):
         ground.load(topic, PARTITIONS)
         equal("3.6-IV2", _metadata_version(ground), "metadata.version")
         ground.tools.ask(tools.FEATURES, "upgrade", "--feature", f"metadata.version={NEWEST}")
-        eventually(lambda: _metadata_version(ground) == "4.3-IV0", "the newest metadata.version")
+        eventually(lambda: _metadata_version(ground) == "4.3-IV0", "metadata.version reaches the newest level")
         ground.progress("after the upgrade", 90)
         _lose_one(ground, ground.nodes[3], disk, topic)
-        equal([], ground.settle(topic, PARTITIONS), "refused records")
+        equal([], ground.settle(topic, PARTITIONS), "the records whose sending failed")
         ground.check_metadata_logs()
 
 
 def _plan_to_the_others(ground, topic):
-    """Each replica stays on its node, and leaves its directory there."""
+    """Writes a plan that moves each replica to the other log directory of its node, and returns its path."""
     def other(node_id, partition):
         node = ground.nodes[node_id]
         return next(str(path) for path in node.log_dirs if path != node.partition_directory(topic, partition).parent)
@@ -103,17 +105,18 @@ def test_replicas_change_directories(testbed):
         plan = _plan_to_the_others(ground, slow)
         before = {i: node.partition_directory(slow, 0) for i, node in ground.nodes.items()}
         _reassign(ground, plan, "--execute", "--replica-alter-log-dirs-throttle", 1000)
-        equal(3, _reassign(ground, plan, "--verify").count("is still in progress"), "replicas that are held")
+        equal(3, _reassign(ground, plan, "--verify").count("is still in progress"), "the number of throttled moves in progress")
         _reassign(ground, plan, "--cancel")
-        equal(3, _reassign(ground, plan, "--verify").count("is not being moved"), "replicas that were called back")
-        equal(before, {i: node.partition_directory(slow, 0) for i, node in ground.nodes.items()}, "their directories")
+        equal(3, _reassign(ground, plan, "--verify").count("is not being moved"), "the number of cancelled moves")
+        equal(before, {i: node.partition_directory(slow, 0) for i, node in ground.nodes.items()},
+              "the directories of the replicas after the cancellation")
 
         topic = ground.topic("moved", PARTITIONS)
         ground.load(topic, PARTITIONS)
         plan = _plan_to_the_others(ground, topic)
         text = _reassign(ground, plan, "--execute")
-        equal(3 * PARTITIONS, text.count("Successfully started moving log directory to"), "moves begun")
+        equal(3 * PARTITIONS, text.count("Successfully started moving log directory to"), "the number of started moves")
         eventually(lambda: _reassign(ground, plan, "--verify").count("completed successfully") == 3 * PARTITIONS, "all replicas have moved", 60, 1)
         ground.progress("in the other directories", 90)
         ground.cluster.restart(ground.nodes[2])
-        equal([], ground.settle(topic, PARTITIONS), "refused records")
+        equal([], ground.settle(topic, PARTITIONS), "the records whose sending failed")

@@ -13,7 +13,7 @@ from harness.scenario import check, equal, eventually
 from interop import tools
 from interop.ground import Ground
 
-LONGEST_STOP_S = 15  # half of what Kubernetes gives a Pod
+LONGEST_STOP_S = 15  # This is half of the default grace period of a Kubernetes Pod.
 
 
 def new_ground(testbed):
@@ -21,26 +21,33 @@ def new_ground(testbed):
 
 
 def test_replicated(ground):
-    """Records that kcat and the Java tools write with acks=all are identical on all replicas, and both clients read them."""
+    """Records that kcat and the Java tools write with acks=all are identical on all replicas.
+
+    Both clients read them.
+    """
     topic = ground.topic("replicated", 3)
     kcat = packages.command("kcat", "kcat")
     lines = [f"k{i}:value {i}" for i in range(300)]
     run_process([kcat, "-b", ground.cluster.bootstrap, "-P", "-t", topic, "-K", ":", "-X", "acks=all"], stdin="".join(line + "\n" for line in lines))
     ground.tools.produce(topic, [f"j{i}:value {i}" for i in range(100)])
     equal(sorted(lines + [f"j{i}:value {i}" for i in range(100)]), sorted(ground.tools.consume(topic, 400, "--from-beginning", "--group", topic)),
-          "what Java reads")
+          "the records that the Java consumer read")
     out = run_process([kcat, "-b", ground.cluster.bootstrap, "-G", topic + ".kcat", "-o", "beginning", "-c", "400", "-X", "auto.offset.reset=earliest",
                        "-K", ":", topic])[1]
-    equal(400, len(out.splitlines()), "what librdkafka's group reads")
-    equal({1, 2, 3}, {p.leader for p in ground.state.partitions(topic).values()}, "leaders are spread")
+    equal(400, len(out.splitlines()), "the number of records that kcat's group read")
+    equal({1, 2, 3}, {p.leader for p in ground.state.partitions(topic).values()}, "the brokers that lead a partition")
     for partition in range(3):
-        check(ground.check_replicas(topic, partition) > 1000, "hardly anything was replicated")
-    eventually(lambda: ground.check_internal_replicas() is None, "the groups' topic is the same everywhere")
+        check(ground.check_replicas(topic, partition) > 1000, "a partition has at most 1,000 replicated bytes")
+    eventually(lambda: ground.check_internal_replicas() is None, "the replicas of __consumer_offsets are identical")
     ground.check_metadata_logs()
 
 
 def _hurt(ground, choose, hurt, mend, **load):
-    """A topic under load; choose(topic) names the nodes, hurt and mend do that to each."""
+    """Injects a fault under load and checks the result.
+
+    choose(topic) returns the nodes. hurt(node) injects the fault into each of them, and mend(node) removes
+    it.
+    """
     topic = ground.topic("hurt", 3)
     ground.load(topic, **load)
     nodes = choose(topic)
@@ -52,7 +59,7 @@ def _hurt(ground, choose, hurt, mend, **load):
         mend(node)
     ground.cluster.await_brokers()
     ground.progress("with the node again", 90)
-    equal([], ground.settle(topic), "refused records")
+    equal([], ground.settle(topic), "the records whose sending failed")
     ground.check_metadata_logs()
 
 
@@ -61,7 +68,7 @@ def _kill(ground, choose):
 
 
 def _neither(ground, *nodes):
-    """A node that is none of these."""
+    """Returns a node that is not one of `nodes`."""
     return next(node for node in ground.nodes.values() if node not in nodes)
 
 
@@ -85,11 +92,11 @@ def test_kill_follower(ground):
     ground.progress("without the follower")
     victim.launch()
     ground.progress("with the follower", 90)
-    equal([], ground.settle(topic, 1), "refused records")
+    equal([], ground.settle(topic, 1), "the records whose sending failed")
 
 
 def _each_in_turn(ground, stop, start):
-    """A topic under load; each node once, the next as soon as the last one is in sync again."""
+    """Stops and starts each node under load, and waits until it is in sync before continuing with the next."""
     topic = ground.topic("each", 3)
     ground.load(topic)
     for node in ground.nodes.values():
@@ -98,7 +105,7 @@ def _each_in_turn(ground, stop, start):
         start(node)
         ground.cluster.await_brokers()
         ground.cluster.await_whole()
-    equal([], ground.settle(topic), "refused records")
+    equal([], ground.settle(topic), "the records whose sending failed")
 
 
 def test_kill_one_after_the_other(ground):
@@ -116,8 +123,11 @@ def test_kill_two(ground):
 
 
 def _pause(ground, choose):
-    """SIGSTOP: its connections stay open, its session runs out; woken up, it learns that others lead. Clients with default settings wait for
-    it for up to two minutes."""
+    """Suspends the chosen nodes with SIGSTOP under load, and then resumes them.
+
+    A suspended node keeps its connections open until its session expires, and later learns of the new
+    leaders. The clients use short timeouts, because by default they would wait up to two minutes.
+    """
     _hurt(ground, choose, lambda node: node.pause(), lambda node: node.resume(), hasty=True)
 
 
@@ -141,7 +151,7 @@ def test_stop_without_controller(ground):
     topic = ground.topic("alone", 3)
     ground.load(topic, hasty=True)
     for leave, come_back in ((Node.pause, Node.resume), (Node.kill, Node.launch)):
-        controller = ground.state.active_controller()  # rather one of the others
+        controller = ground.state.active_controller()  # Prefer a node that is not the active controller.
         last = min((node for node in ground.nodes.values() if node.kind == DOHLE), key=lambda node, it=controller: node is it)
         others = [node for node in ground.nodes.values() if node is not last]
         for node in others:
@@ -152,12 +162,12 @@ def test_stop_without_controller(ground):
         last.start()
         ground.cluster.await_brokers()
         ground.progress("with all nodes again", 90)
-    equal([], ground.settle(topic), "refused records")
+    equal([], ground.settle(topic), "the records whose sending failed")
     ground.check_metadata_logs()
 
 
 def test_plain_producers(ground):
-    """Without idempotence records may come twice, but none is lost."""
+    """Without idempotence, records may be duplicated, but none is lost."""
     topic = ground.topic("plain", 3)
     ground.load(topic, idempotent=False)
     victim = ground.nodes[1]
@@ -165,7 +175,7 @@ def test_plain_producers(ground):
     ground.progress("without the node", 90)
     victim.launch()
     ground.cluster.await_brokers()
-    equal([], ground.settle(topic), "refused records")
+    equal([], ground.settle(topic), "the records whose sending failed")
 
 
 def test_under_min_insync(ground):
@@ -177,13 +187,13 @@ def test_under_min_insync(ground):
     kcat = packages.command("kcat", "kcat")
     produce = [kcat, "-b", ground.cluster.bootstrap, "-P", "-t", topic, "-X", "message.timeout.ms=4000"]
     code, _, err = run_process([*produce, "-X", "acks=all"], stdin="a\n", check=False)
-    check(code != 0, f"acks=all was acknowledged by two of three\n{err}")
+    check(code != 0, f"acks=all succeeded with only two of three replicas in sync\n{err}")
     run_process([*produce, "-X", "acks=1"], stdin="b\n")
     text = ground.tools.ask(tools.TOPIC, "--describe", "--under-min-isr-partitions")
-    check(topic in text, f"under min ISR: {text}")
+    check(topic in text, f"the topic is not listed as being under its minimum ISR: {text}")
     victim.start()
     ground.cluster.await_whole(topic)
     run_process([*produce, "-X", "acks=all"], stdin="c\n")
     values = [value for _, value in ground.read_all(topic, 1)[0]]
-    equal(["b", "c"], [v for v in values if v != "a"], "values")
+    equal(["b", "c"], [v for v in values if v != "a"], "the values in the log")
     ground.check_replicas(topic, 0)

@@ -16,33 +16,37 @@ THEIRS = "apache"
 
 
 def _led_as_preferred(ground, topic):
-    """Asked for until it is so: a node that is slow after its start may be fenced for a moment, and lose what it got."""
+    """Elects the preferred leaders, and returns whether all partitions have them.
+
+    Callers repeat this, because a node that is slow after its start may be fenced briefly and lose its
+    leaderships.
+    """
     ground.state.elect_preferred()
     return all(p.leader == p.replicas[0] for p in ground.state.partitions(topic).values())
 
 
 def _through_kills(ground, topic, victims):
-    """Each victim once under load; in between everybody leads what it prefers to lead."""
+    """Kills and restarts each victim under load, and restores the preferred leaders after each one."""
     for node in victims:
         node.kill()
         ground.progress(f"without node {node.node_id} ({node.kind})", 90)
         node.launch()
-        eventually(ground.state.quorum, "a controller that brokers find", 90)
+        eventually(ground.state.quorum, "the brokers reach an active controller", 90)
         ground.cluster.await_brokers()
         ground.cluster.await_whole()
-        eventually(lambda: _led_as_preferred(ground, topic), "preferred leaders", 30, 0.5)
+        eventually(lambda: _led_as_preferred(ground, topic), "all partitions have their preferred leaders", 30, 0.5)
         ground.progress(f"with node {node.node_id} ({node.kind}) again", 90)
 
 
 def _check_everything(ground, topic):
-    equal([], ground.settle(topic), "refused records")
-    eventually(lambda: ground.check_internal_replicas() is None, "the groups' topic is the same everywhere")
+    equal([], ground.settle(topic), "the records whose sending failed")
+    eventually(lambda: ground.check_internal_replicas() is None, "the replicas of __consumer_offsets are identical")
     ground.check_metadata_logs()
 
 
 @pytest.mark.ci
 def test_replication_and_leader_change(testbed):
-    """Each kind replicates from the other, and the leadership of a partition moves from Dohle to Apache Kafka and back."""
+    """Each kind replicates from the other, and a leadership moves from Dohle to Apache Kafka and back."""
     # Nodes only stop cleanly here. The long timeouts keep a busy machine from fencing a broker or replacing the controller.
     settings = {"broker.session.timeout.ms": "15000", "controller.quorum.fetch.timeout.ms": "10000"}
     nodes = {1: (THEIRS, BOTH), 2: (testbed.kind, BOTH), 3: (testbed.kind, BOTH)}
@@ -68,10 +72,11 @@ def _brokers_beside(testbed, controller, kinds):
     nodes = {1: (controller, CONTROLLER), **{i + 2: (kind, BROKER) for i, kind in enumerate(kinds)}}
     with Ground(testbed, f"beside-{controller}-{'-'.join(kinds)}", nodes) as ground:
         topic = ground.topic("beside", 3)
-        equal({2, 3, 4}, {p.leader for p in ground.state.partitions(topic).values()}, "each kind leads")
+        equal({2, 3, 4}, {p.leader for p in ground.state.partitions(topic).values()}, "the brokers that lead a partition")
         ground.load(topic)
-        _through_kills(ground, topic, list(ground.nodes.values()))  # without their controller brokers go on as they were
-        for node in ground.cluster.brokers():  # controlled shutdown, asked of the other kind
+        # This includes the controller, whose absence must not stop the brokers.
+        _through_kills(ground, topic, list(ground.nodes.values()))
+        for node in ground.cluster.brokers():  # This tests controlled shutdown with a controller of the other kind.
             ground.cluster.restart(node)
             ground.cluster.await_whole()
         ground.progress("after restarts", 90)
@@ -87,12 +92,16 @@ def test_their_brokers_under_our_controller(testbed):
 
 
 def _make_lead(ground, node):
-    """It alone can win: of the two other voters one is dead, and the other was stopped while the two that are left committed without it."""
+    """Makes `node` the quorum leader by leaving it as the only voter that can win an election.
+
+    One other voter is suspended while new records are committed, so its log falls behind. The third is
+    killed.
+    """
     others = [other for other in ground.nodes.values() if other is not node]
     others.sort(key=lambda other: other.node_id == ground.state.quorum().leader)
     behind, dead = others
     behind.pause()
-    for i in range(3):  # the first of them may still lie in the buffers of its connection
+    for i in range(3):  # The first records may still reach the suspended voter through its socket buffers.
         ground.state.create_topic(f"ahead.{behind.node_id}.{i}", 0, assignment={0: [node.node_id, dead.node_id]})
         ground.state.delete_topic(f"ahead.{behind.node_id}.{i}")
     dead.kill()
@@ -105,7 +114,7 @@ def _make_lead(ground, node):
 
 
 def _has_snapshot(node):
-    """One that it took or fetched, not the one that its directory was formatted with."""
+    """Returns whether the node has taken or fetched a snapshot. The bootstrap snapshot does not count."""
     return any(int(path.name[:20]) > 0 for path in (node.data / "__cluster_metadata-0").glob("*.checkpoint"))
 
 
@@ -116,7 +125,7 @@ def _voters_of_both(testbed, kinds):
         topic = ground.topic("voted", 3)
         ground.load(topic)
         _through_kills(ground, topic, list(ground.nodes.values()))
-        for node in (ground.nodes[1], ground.nodes[3]):  # one of each kind
+        for node in (ground.nodes[1], ground.nodes[3]):  # These are one node of each kind.
             _make_lead(ground, node)
             ground.progress(f"under node {node.node_id} ({node.kind})", 90)
         for node in ground.nodes.values():
@@ -133,7 +142,7 @@ def test_voters_mostly_ours(testbed):
 
 
 def _lost_disk(testbed, victim_kind, other_kind):
-    """A node that comes back with nothing gets the metadata as a snapshot from the other kind, and all its replicas."""
+    """Checks that a node with an empty disk fetches a snapshot from the other kind and restores its replicas."""
     snapshots = {"metadata.log.max.record.bytes.between.snapshots": "4000", "metadata.log.segment.bytes": "8388608",
                  "metadata.max.retention.bytes": "8000", "metadata.log.segment.ms": "2000", "metadata.max.retention.ms": "1000"}
     nodes = {1: (victim_kind, BROKER), 2: (other_kind, BOTH), 3: (other_kind, BROKER)}
@@ -142,17 +151,17 @@ def _lost_disk(testbed, victim_kind, other_kind):
         ground.load(topic)
         victim = ground.nodes[1]
         victim.kill()
-        ground.cluster.await_brokers()  # fenced: nothing new is put on it
+        ground.cluster.await_brokers()  # Wait until the victim is fenced, so that it gets no new replicas.
         shutil.rmtree(victim.data)
         victim.forget()
         log = ground.nodes[2].data / "__cluster_metadata-0"
         for i in range(30):
             ground.state.create_topic(f"filler-{i}", 0, assignment={0: [2, 3], 1: [3, 2]})
-        eventually(lambda: not (log / f"{0:020}.log").exists(), "the metadata's oldest segment is gone", 120)
+        eventually(lambda: not (log / f"{0:020}.log").exists(), "the oldest segment of the metadata log is deleted", 120)
         victim.start()
         ground.cluster.await_brokers()
         ground.cluster.await_whole()
-        check(_has_snapshot(victim), "no snapshot was fetched")
+        check(_has_snapshot(victim), "the node did not fetch a snapshot")
         ground.progress("with the empty node", 90)
         _check_everything(ground, topic)
 

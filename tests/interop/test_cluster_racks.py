@@ -18,25 +18,30 @@ def new_ground(testbed):
 def test_placement(ground):
     """With two racks and two replicas, each partition has one replica in each rack."""
     topic = ground.topic("placed", 12, 2)
-    equal({("a", "b")}, {tuple(sorted(RACKS[i] for i in p.replicas)) for p in ground.state.partitions(topic).values()}, "racks of the replicas")
-    equal({broker["nodeId"]: broker["rack"] for broker in ground.state.metadata([])["brokers"]}, RACKS, "racks that clients hear of")
+    equal({("a", "b")}, {tuple(sorted(RACKS[i] for i in p.replicas)) for p in ground.state.partitions(topic).values()},
+          "the racks of each partition's replicas")
+    equal({broker["nodeId"]: broker["rack"] for broker in ground.state.metadata([])["brokers"]}, RACKS,
+          "the racks in the Metadata response")
 
 
 def test_closest_replica(ground):
-    """The leader redirects a consumer to the follower in its rack, which serves the records below the high watermark."""
+    """The leader redirects a consumer to the follower in its rack, which serves the committed records."""
     topic = "closest"
     ground.state.create_topic(topic, 0, assignment={0: [1, 3]})
     ground.cluster.await_whole(topic)
     ground.tools.produce(topic, [f"k{i}:v{i}" for i in range(20)])
     leader, follower = ground.nodes[1], ground.nodes[3]
-    # The follower is offered when it has fetched lately.
-    eventually(lambda: ground.state.fetch(leader, topic, 0, rack="b").get("preferredReadReplica") == 3, "sent to the follower")
-    check(ground.state.fetch(leader, topic, 0, rack="a").get("preferredReadReplica", -1) in (-1, 1), "sent away from the own rack")
-    check(ground.state.fetch(leader, topic, 0).get("preferredReadReplica", -1) == -1, "sent away without a rack")
-    # The high watermark comes to a follower with the answer to its next fetch.
-    eventually(lambda: _high_watermark_with_records(ground.state.fetch(follower, topic, 0, rack="b")) == 20, "all records from the follower")
+    # The leader only suggests a follower that has fetched recently.
+    eventually(lambda: ground.state.fetch(leader, topic, 0, rack="b").get("preferredReadReplica") == 3,
+               "the leader redirects the consumer to the follower")
+    check(ground.state.fetch(leader, topic, 0, rack="a").get("preferredReadReplica", -1) in (-1, 1),
+          "a consumer in the leader's rack was redirected")
+    check(ground.state.fetch(leader, topic, 0).get("preferredReadReplica", -1) == -1, "a consumer without a rack was redirected")
+    # A follower learns the high watermark from the response to its next fetch.
+    eventually(lambda: _high_watermark_with_records(ground.state.fetch(follower, topic, 0, rack="b")) == 20,
+               "the follower serves all records")
     lines = ground.tools.consume(topic, 20, "--from-beginning", "--command-property", "client.rack=b")
-    equal([f"k{i}:v{i}" for i in range(20)], lines, "what Java reads in the other rack")
+    equal([f"k{i}:v{i}" for i in range(20)], lines, "the records that the Java consumer read in the follower's rack")
 
 
 def _high_watermark_with_records(answer):

@@ -1,4 +1,4 @@
-"""Replaces three Apache Kafka nodes with Dohle, one at a time, under load and on the same directories, and then reverts."""
+"""Replaces three Apache Kafka nodes with Dohle one at a time, under load and in place, and then reverts."""
 
 from harness.cluster import BOTH
 from harness.scenario import equal, eventually
@@ -9,19 +9,20 @@ THEIRS = "apache"
 
 
 def _fill(ground):
-    """Data of before: a topic of some segments, another with its own configuration, a group that stopped half way."""
+    """Creates a topic with several segments and a group that has read part of it, and returns the topic."""
     old = ground.topic("old", 3, **{"segment.bytes": 1048576})
     ground.tools.call(tools.PRODUCER_PERFORMANCE, "--topic", old, "--num-records", 10000, "--record-size", 500, "--throughput", -1,
                       "--command-property", f"bootstrap.servers={ground.cluster.bootstrap}", "acks=all")
-    equal(4000, len(ground.tools.consume(old, 4000, "--from-beginning", "--group", "half")), "half of the records")
+    equal(4000, len(ground.tools.consume(old, 4000, "--from-beginning", "--group", "half")),
+          "the number of records that the group read")
     return old
 
 
 def _check_old(ground, old):
-    """Everything of before is there, and the group goes on where it was."""
-    equal(10000, sum(ground.state.high_watermark(old, p) for p in range(3)), "records of before")
+    """Checks that the records and the committed offsets from before the takeover are intact."""
+    equal(10000, sum(ground.state.high_watermark(old, p) for p in range(3)), "the number of records from before the takeover")
     rows = tools.rows(ground.tools.ask(tools.GROUP, "--describe", "--group", "half", "--timeout", 60000), "PARTITION")
-    equal(4000, sum(int(row["CURRENT-OFFSET"]) for row in rows), "committed by the group of before")
+    equal(4000, sum(int(row["CURRENT-OFFSET"]) for row in rows), "the sum of the group's committed offsets")
     for partition in range(3):
         ground.check_replicas(old, partition)
 
@@ -45,8 +46,8 @@ def _take_over(testbed, name, kill):
         ground.topic("made.under.ours", 3)
         _replace(ground, THEIRS, kill)
         _check_old(ground, old)
-        equal([], ground.settle(topic), "refused records")
-        eventually(lambda: ground.check_internal_replicas() is None, "the groups' topic is the same everywhere")
+        equal([], ground.settle(topic), "the records whose sending failed")
+        eventually(lambda: ground.check_internal_replicas() is None, "the replicas of __consumer_offsets are identical")
         ground.check_metadata_logs()
 
 

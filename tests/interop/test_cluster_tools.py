@@ -13,7 +13,7 @@ SHELL = "org.apache.kafka.shell.MetadataShell"
 
 
 def new_ground(testbed):
-    # Snapshots of the metadata as soon as there is a little of it; checkpoints while somebody looks.
+    # Write metadata snapshots and checkpoints often, so that the tests can inspect them.
     soon = {"log.flush.offset.checkpoint.interval.ms": "2000", "replica.high.watermark.checkpoint.interval.ms": "2000"}
     return Ground(testbed, "tools", **{"metadata.log.max.record.bytes.between.snapshots": "8000", **soon})
 
@@ -31,20 +31,24 @@ def test_quorum(ground):
     voters = re.search(r"CurrentVoters:\s+(.*)", status).group(1)
     equal({1, 2, 3}, {int(x) for x in re.findall(r'"id":\s*(\d+)', voters)} or set(json.loads(voters)), "CurrentVoters")
     rows = tools.rows(ground.tools.ask(tools.QUORUM, "describe", "--replication"), "NodeId")
-    equal({"1", "2", "3"}, {row["NodeId"] for row in rows}, "nodes")
-    equal(["Follower", "Follower", "Leader"], sorted(row["Status"] for row in rows), "status")
-    check(all(int(row["Lag"]) < 100 for row in rows), f"lags: {rows}")
-    contains(_on_controller(ground, tools.QUORUM, "describe", "--status"), "LeaderEpoch", "asked of the controllers")
+    equal({"1", "2", "3"}, {row["NodeId"] for row in rows}, "the node ids")
+    equal(["Follower", "Follower", "Leader"], sorted(row["Status"] for row in rows), "the roles of the nodes")
+    check(all(int(row["Lag"]) < 100 for row in rows), f"a node lags far behind: {rows}")
+    contains(_on_controller(ground, tools.QUORUM, "describe", "--status"), "LeaderEpoch",
+             "the status from --bootstrap-controller")
 
 
 def test_cluster(ground):
-    contains(ground.tools.call(tools.CLUSTER, "cluster-id", "--bootstrap-server", ground.cluster.bootstrap), "4L6g3nShT-eMCtK--X86sw", "cluster id")
+    contains(ground.tools.call(tools.CLUSTER, "cluster-id", "--bootstrap-server", ground.cluster.bootstrap), "4L6g3nShT-eMCtK--X86sw",
+             "the output of cluster-id")
     text = ground.tools.call(tools.CLUSTER, "list-endpoints", "--bootstrap-server", ground.cluster.bootstrap)
     for node in ground.nodes.values():
-        check(re.search(rf"^{node.node_id}\s+{re.escape(node.host)}\s+{node.port}\b", text, re.M), f"node {node.node_id} is not among\n{text}")
+        check(re.search(rf"^{node.node_id}\s+{re.escape(node.host)}\s+{node.port}\b", text, re.M),
+              f"node {node.node_id} is missing from\n{text}")
     text = ground.tools.call(tools.CLUSTER, "list-endpoints", "--bootstrap-controller", ground.cluster.bootstrap_controllers)
     for node in ground.nodes.values():
-        check(re.search(rf"^{node.node_id}\s+{re.escape(node.host)}\s+{node.controller_port}\b", text, re.M), f"controller {node.node_id} is not among\n{text}")
+        check(re.search(rf"^{node.node_id}\s+{re.escape(node.host)}\s+{node.controller_port}\b", text, re.M),
+              f"controller {node.node_id} is missing from\n{text}")
 
 
 def test_features(ground):
@@ -52,15 +56,17 @@ def test_features(ground):
         return dict(re.findall(r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", text))
 
     before = levels(ground.tools.ask(tools.FEATURES, "describe"))
-    equal(("4.3-IV0", "0", "0"), (before["metadata.version"], before.get("group.version", "0"), before.get("transaction.version", "0")), "levels")
+    equal(("4.3-IV0", "0", "0"), (before["metadata.version"], before.get("group.version", "0"), before.get("transaction.version", "0")),
+          "the finalized feature levels")
     equal("1" if ground.cluster.voters == "dynamic" else "0", before.get("kraft.version", "0"), "kraft.version")
-    contains(ground.tools.ask(tools.FEATURES, "upgrade", "--feature", "group.version=99", ok=False), "group.version", "a level that nobody knows")
+    contains(ground.tools.ask(tools.FEATURES, "upgrade", "--feature", "group.version=99", ok=False), "group.version",
+             "the error for an unsupported level")
     elr = "eligible.leader.replicas.version"
     ground.tools.ask(tools.FEATURES, "downgrade", "--feature", f"{elr}=0")
-    eventually(lambda: levels(ground.tools.ask(tools.FEATURES, "describe")).get(elr, "0") == "0", "the feature is off")
+    eventually(lambda: levels(ground.tools.ask(tools.FEATURES, "describe")).get(elr, "0") == "0", "the feature is disabled")
     ground.tools.ask(tools.FEATURES, "upgrade", "--feature", f"{elr}=1")
-    eventually(lambda: levels(ground.tools.ask(tools.FEATURES, "describe")).get(elr) == "1", "the feature is on")
-    contains(_on_controller(ground, tools.FEATURES, "describe"), "metadata.version", "asked of the controllers")
+    eventually(lambda: levels(ground.tools.ask(tools.FEATURES, "describe")).get(elr) == "1", "the feature is enabled")
+    contains(_on_controller(ground, tools.FEATURES, "describe"), "metadata.version", "the features from --bootstrap-controller")
 
 
 def _plan(ground, topic, moves, log_dirs=False):
@@ -84,20 +90,23 @@ def test_reassignment(ground):
     """Reassigns partitions with two replicas to two, three and one replicas."""
     topic = _filled(ground, "moved", {0: [1, 2], 1: [3, 1], 2: [3, 2]}, 3)
     text = ground.tools.ask(tools.REASSIGN, "--topics-to-move-json-file", _topics(ground, topic), "--broker-list", "1,2,3", "--generate")
-    contains(text, "Proposed partition reassignment configuration", "generate")
+    contains(text, "Proposed partition reassignment configuration", "the output of --generate")
     moves = {0: [3, 2], 1: [3, 1, 2], 2: [2]}
     plan = _plan(ground, topic, moves, log_dirs=True)
-    contains(ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--execute"), "Successfully started partition reassignments", "execute")
+    contains(ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--execute"), "Successfully started partition reassignments",
+             "the output of --execute")
     done = [f"Reassignment of partition {topic}-{p} is completed." for p in moves]
-    eventually(lambda: all(line in ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--verify") for line in done), "completed", 60, 1)
-    contains(ground.tools.ask(tools.REASSIGN, "--list"), "No partition reassignments found", "list")
-    eventually(lambda: moves == {i: p.replicas for i, p in ground.state.partitions(topic).items()}, "replicas")
+    eventually(lambda: all(line in ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--verify") for line in done),
+               "all reassignments are complete", 60, 1)
+    contains(ground.tools.ask(tools.REASSIGN, "--list"), "No partition reassignments found", "the output of --list")
+    eventually(lambda: moves == {i: p.replicas for i, p in ground.state.partitions(topic).items()},
+               "the partitions have the planned replicas")
     ground.cluster.await_whole(topic)
     for partition in moves:
         ground.check_replicas(topic, partition)
     for partition, gone in {0: 1, 2: 3}.items():
         path = ground.nodes[gone].data / f"{topic}-{partition}"
-        eventually(lambda p=path: not p.exists(), f"{path.name} leaves node {gone}", 30)
+        eventually(lambda p=path: not p.exists(), f"{path.name} is deleted from node {gone}", 30)
 
 
 def _topics(ground, *names):
@@ -107,29 +116,32 @@ def _topics(ground, *names):
 
 
 def test_throttled_and_cancelled(ground):
-    """A throttle delays a reassignment until it is cancelled. The new replicas and the throttle are then removed."""
+    """A throttle delays a reassignment. Cancelling it removes the new replicas and the throttle."""
     topic = _filled(ground, "throttled", {0: [1]}, 6)
     plan = _plan(ground, topic, {0: [2, 3]})
     text = ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--execute", "--throttle", 1000)
-    contains(text, "throttle limit was set to 1000 B/s", "throttle")
+    contains(text, "throttle limit was set to 1000 B/s", "the output of --execute")
 
     def told(kind, name):
         return ground.tools.ask(tools.CONFIG, "--entity-type", kind, "--entity-name", name, "--describe")
-    eventually(lambda: "leader.replication.throttled.rate=1000" in told("brokers", "1"), "the leader's rate")
-    eventually(lambda: "follower.replication.throttled.replicas=" in told("topics", topic), "the followers")
+    eventually(lambda: "leader.replication.throttled.rate=1000" in told("brokers", "1"), "the leader has the throttle rate")
+    eventually(lambda: "follower.replication.throttled.replicas=" in told("topics", topic),
+               "the topic lists the throttled followers")
     text = ground.tools.ask(tools.REASSIGN, "--list")
     check(re.search(rf"{topic}-0: replicas: [\d,]+\. adding: 2,3\. removing: 1\.", text), text)
-    contains(ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--verify"), "is still in progress", "verify")
-    contains(ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--cancel"), "Successfully cancelled partition reassignment", "cancel")
-    eventually(lambda: ground.state.partitions(topic)[0].replicas == [1], "the old replicas")
-    contains(ground.tools.ask(tools.REASSIGN, "--list"), "No partition reassignments found", "list")
-    eventually(lambda: "throttled.rate" not in told("brokers", "1"), "no throttle is left")
+    contains(ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--verify"), "is still in progress",
+             "the output of --verify")
+    contains(ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--cancel"), "Successfully cancelled partition reassignment",
+             "the output of --cancel")
+    eventually(lambda: ground.state.partitions(topic)[0].replicas == [1], "the partition has its original replicas")
+    contains(ground.tools.ask(tools.REASSIGN, "--list"), "No partition reassignments found", "the output of --list")
+    eventually(lambda: "throttled.rate" not in told("brokers", "1"), "the throttle is removed")
     for node_id in (2, 3):
         path = ground.nodes[node_id].data / f"{topic}-0"
-        eventually(lambda p=path: not p.exists(), f"{path.name} leaves node {node_id}", 30)
+        eventually(lambda p=path: not p.exists(), f"{path.name} is deleted from node {node_id}", 30)
     plan = _plan(ground, topic, {0: [2, 3]})
     ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--execute")
-    eventually(lambda: ground.state.partitions(topic)[0].replicas == [2, 3], "moved without a throttle", 30)
+    eventually(lambda: ground.state.partitions(topic)[0].replicas == [2, 3], "the unthrottled reassignment is complete", 30)
     ground.cluster.await_whole(topic)
     ground.check_replicas(topic, 0)
 
@@ -144,13 +156,13 @@ def test_throttled_leader(ground):
 
     def copied():
         return [sum(path.stat().st_size for path in (ground.nodes[i].data / f"{topic}-0").glob("*.log")) for i in (2, 3)]
-    eventually(lambda: sum(copied()) > 0, "a first answer", 30)
-    ground.tools.produce(topic, ["k:more"])  # nor does what comes in hurry it
+    eventually(lambda: sum(copied()) > 0, "the new replicas receive their first records", 30)
+    ground.tools.produce(topic, ["k:more"])  # New records must not bypass the throttle either.
     text = ground.tools.ask(tools.REASSIGN, "--list")
     check(re.search(rf"{topic}-0: replicas: [\d,]+\. adding: 2,3\. removing: 1\.", text), text)
-    check(all(size < 5_000_000 for size in copied()), f"bytes copied: {copied()}")
+    check(all(size < 5_000_000 for size in copied()), f"the throttle did not limit the bytes copied: {copied()}")
     ground.tools.ask(tools.CONFIG, "--entity-type", "brokers", "--entity-name", "1", "--alter", "--delete-config", "leader.replication.throttled.rate")
-    eventually(lambda: ground.state.partitions(topic)[0].replicas == [2, 3], "moved without a throttle", 30)
+    eventually(lambda: ground.state.partitions(topic)[0].replicas == [2, 3], "the unthrottled reassignment is complete", 30)
     ground.cluster.await_whole(topic)
     ground.check_replicas(topic, 0)
 
@@ -159,37 +171,39 @@ def test_elections(ground):
     topic = _filled(ground, "elected", {0: [1, 2, 3], 1: [2, 3, 1], 2: [3, 1, 2]})
     ground.cluster.restart(ground.nodes[2])
     ground.cluster.await_whole(topic)
-    check(ground.state.partitions(topic)[1].leader != 2, "node 2 leads again unasked")
+    check(ground.state.partitions(topic)[1].leader != 2, "node 2 regained the leadership without an election")
     text = ground.tools.ask(tools.LEADERS, "--election-type", "preferred", "--topic", topic, "--partition", 1)
-    contains(text, f"Successfully completed leader election (PREFERRED) for partitions {topic}-1", "election")
+    contains(text, f"Successfully completed leader election (PREFERRED) for partitions {topic}-1", "the output of the election")
     eventually(lambda: ground.state.partitions(topic)[1].leader == 2, "node 2 leads")
     ground.tools.ask(tools.LEADERS, "--election-type", "preferred", "--all-topic-partitions")
-    eventually(lambda: {i: p.leader for i, p in ground.state.partitions(topic).items()} == {0: 1, 1: 2, 2: 3}, "the preferred leaders")
+    eventually(lambda: {i: p.leader for i, p in ground.state.partitions(topic).items()} == {0: 1, 1: 2, 2: 3},
+               "all partitions have their preferred leaders")
 
 
 def test_unclean_election(ground):
-    """After the only in-sync replica dies, the partition has no leader until an unclean election is requested."""
+    """When the last in-sync replica dies, the partition has no leader until an unclean election is requested."""
     topic = _filled(ground, "unclean", {0: [2, 3]}, **{"min.insync.replicas": 1})
     controller = ground.state.active_controller().node_id
     if controller in (2, 3):
         plan = _plan(ground, topic, {0: [i for i in (1, 2, 3) if i != controller]})
         ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--execute")
-        eventually(lambda: controller not in ground.state.partitions(topic)[0].replicas, "replicas beside the controller", 30)
+        eventually(lambda: controller not in ground.state.partitions(topic)[0].replicas,
+                   "the active controller has no replica", 30)
         ground.cluster.await_whole(topic)
     first, last = (ground.nodes[i] for i in ground.state.partitions(topic)[0].replicas)
     ground.tools.produce(topic, ["k:kept"])
     first.kill()
-    eventually(lambda: ground.state.partitions(topic)[0].isr == [last.node_id], "one in sync")
+    eventually(lambda: ground.state.partitions(topic)[0].isr == [last.node_id], "only one replica is in sync")
     ground.tools.produce(topic, ["k:known to the last alone"])
-    last.kill()  # the quorum is gone with two of three, until the first is back
+    last.kill()  # Two of three voters are now down, so there is no quorum until `first` is back.
     first.start()
-    eventually(lambda: ground.state.partitions(topic)[0].leader == -1, "no leader")
+    eventually(lambda: ground.state.partitions(topic)[0].leader == -1, "the partition has no leader")
     ground.tools.ask(tools.LEADERS, "--election-type", "unclean", "--topic", topic, "--partition", 0)
-    eventually(lambda: ground.state.partitions(topic)[0].leader == first.node_id, "the other one leads")
+    eventually(lambda: ground.state.partitions(topic)[0].leader == first.node_id, "the out-of-sync replica leads")
     ground.tools.produce(topic, ["k:after"])
     last.start()
     ground.cluster.await_whole(topic)
-    equal(["k:kept", "k:after"], ground.tools.consume(topic, 2, "--from-beginning"), "what is left")
+    equal(["k:kept", "k:after"], ground.tools.consume(topic, 2, "--from-beginning"), "the records after the unclean election")
     ground.check_replicas(topic, 0)
 
 
@@ -206,19 +220,22 @@ def test_log_dirs_and_topics(ground):
         found = {(broker["broker"], int(p["partition"].rpartition("-")[2])): p["size"]
                  for broker in told["brokers"] for d in broker["logDirs"] for p in d["partitions"]}
         return len(found) == 12 and found
-    sizes = eventually(replicas, "12 replicas")
+    sizes = eventually(replicas, "the tool lists 12 replicas")
     for partition in range(4):
-        equal(1, len({sizes[node, partition] for node in (1, 2, 3)}), f"sizes of partition {partition}")
-    check(topic not in ground.tools.ask(tools.TOPIC, "--describe", "--under-replicated-partitions"), "under-replicated")
+        equal(1, len({sizes[node, partition] for node in (1, 2, 3)}),
+              f"the number of different replica sizes of partition {partition}")
+    check(topic not in ground.tools.ask(tools.TOPIC, "--describe", "--under-replicated-partitions"),
+          "the topic is listed as under-replicated")
     ground.tools.ask(tools.TOPIC, "--delete", "--topic", topic)
     for node in ground.nodes.values():
-        eventually(lambda n=node: not list(n.data.glob(f"{topic}-*")), f"the topic's folders leave node {node.node_id}", 30)
+        eventually(lambda n=node: not list(n.data.glob(f"{topic}-*")),
+                   f"the topic's directories are deleted from node {node.node_id}", 30)
 
 
 def _dump(ground, node, what, *args):
     text = ground.tools.call(tools.DUMP, *args, timeout_s=120)
     for fault in ("isvalid: false", "Could not", "Exception", "Mismatch", "out of order"):
-        check(fault not in text, f"{what} of node {node.node_id} ({node.kind}): {fault}\n{text[-1500:]}")
+        check(fault not in text, f"the dump of {what} on node {node.node_id} ({node.kind}) contains '{fault}'\n{text[-1500:]}")
     return text
 
 
@@ -232,18 +249,20 @@ def test_dumped_files(ground):
         copied = ground.directory / f"copy-{node.node_id}"
         shutil.copytree(node.data, copied, ignore=lambda _, names: [name for name in names if name.endswith((".lock", ".deleted", ".tmp", "-delete"))])
         logs = sorted(copied.glob(f"{topic}-0/*.log"))
-        check(len(logs) >= 2, f"segments on node {node.node_id}: {logs}")
+        check(len(logs) >= 2, f"node {node.node_id} has fewer than two segments: {logs}")
         text = _dump(ground, node, "segments", "--deep-iteration", "--files", ",".join(map(str, logs)))
-        equal(list(range(3000)), [int(x) for x in re.findall(r"^\| offset: (\d+)", text, re.M)], f"offsets on node {node.node_id}")
+        equal(list(range(3000)), [int(x) for x in re.findall(r"^\| offset: (\d+)", text, re.M)],
+              f"the offsets on node {node.node_id}")
         _dump(ground, node, "indexes", "--index-sanity-check", "--files", ",".join(str(p.with_suffix(".index")) for p in logs))
         _dump(ground, node, "time indexes", "--files", ",".join(str(p.with_suffix(".timeindex")) for p in logs))
         offsets = ",".join(map(str, sorted(copied.glob("__consumer_offsets-*/*.log"))))
-        contains(_dump(ground, node, "offsets", "--offsets-decoder", "--files", offsets), f'"group":"{group}"', "committed offsets")
+        contains(_dump(ground, node, "offsets", "--offsets-decoder", "--files", offsets), f'"group":"{group}"',
+                 "the dump of __consumer_offsets")
         _check_metadata_dump(ground, node, copied / "__cluster_metadata-0", topic)
         for name in ("recovery-point-offset-checkpoint", "replication-offset-checkpoint"):
-            eventually((node.data / name).exists, f"{name} of node {node.node_id}", 30)
+            eventually((node.data / name).exists, f"node {node.node_id} writes {name}", 30)
         shutil.rmtree(copied)
-    # When epochs reach their file is each broker's own matter; after a clean stop they are there.
+    # A broker may write the leader epoch file at any time, but it must be complete after a clean shutdown.
     node = ground.nodes[1]
     node.stop()
     epochs = (node.data / f"{topic}-0/leader-epoch-checkpoint").read_text().splitlines()
@@ -262,7 +281,7 @@ def _check_metadata_dump(ground, node, directory, topic):
             contains(part, "SnapshotFooter", path.name)
         text += part
     for record in ("FEATURE_LEVEL_RECORD", "REGISTER_CONTROLLER_RECORD", "REGISTER_BROKER_RECORD", "PARTITION_RECORD", f'"name":"{topic}"'):
-        contains(text, record, f"metadata of node {node.node_id}")
+        contains(text, record, f"the metadata dump of node {node.node_id}")
 
 
 def test_metadata_shell(ground):
@@ -274,13 +293,15 @@ def test_metadata_shell(ground):
     for node in ground.nodes.values():
         def snapshots(node=node):
             return [p for p in sorted((node.data / "__cluster_metadata-0").glob("*.checkpoint")) if int(p.name[:20]) >= known]
-        path = eventually(snapshots, f"a snapshot on node {node.node_id}", 30)[-1]
+        path = eventually(snapshots, f"node {node.node_id} writes a snapshot", 30)[-1]
         copied = ground.directory / f"shell-{node.node_id}" / "__cluster_metadata-0" / path.name
         copied.parent.mkdir(parents=True)
         shutil.copy(path, copied)
-        # Apache's shell answers at times before it has read everything.
-        eventually(lambda c=copied: topic in _shell(ground, c, "ls", "/image/topics/byName"), f"topics in {path.name} of node {node.node_id}", 90)
-        eventually(lambda c=copied: _shell(ground, c, "ls", "/image/cluster/brokers") == ["1", "2", "3"], f"brokers in {path.name} of node {node.node_id}", 90)
+        # Apache's shell sometimes runs its command before it has loaded the whole snapshot.
+        eventually(lambda c=copied: topic in _shell(ground, c, "ls", "/image/topics/byName"),
+                   f"the shell finds the topic in {path.name} of node {node.node_id}", 90)
+        eventually(lambda c=copied: _shell(ground, c, "ls", "/image/cluster/brokers") == ["1", "2", "3"],
+                   f"the shell finds the brokers in {path.name} of node {node.node_id}", 90)
 
 
 def _shell(ground, snapshot, *command):
@@ -288,7 +309,7 @@ def _shell(ground, snapshot, *command):
 
 
 def test_unregister(ground):
-    """Unregisters a broker that has stopped for good."""
+    """Unregisters a broker that has been stopped permanently."""
     ground.state.quorum()
     node = ground.cluster.add(4, ground.nodes[3].kind, "broker")
     node.start()
@@ -299,7 +320,7 @@ def test_unregister(ground):
     del ground.nodes[4]
     node.close()
     eventually(lambda: not re.search(r"^4\s", ground.tools.call(tools.CLUSTER, "list-endpoints", "--bootstrap-server", ground.cluster.bootstrap,
-                                                                "--include-fenced-brokers"), re.M), "broker 4 is gone")
+                                                                "--include-fenced-brokers"), re.M), "broker 4 is unregistered")
 
 
 def test_voters_change(testbed):
@@ -309,22 +330,23 @@ def test_voters_change(testbed):
         ground.load(topic)
         node = ground.cluster.add(4, testbed.nodes[0], BOTH).start()
         ground.cluster.await_brokers()
-        eventually(lambda: 4 in ground.state.quorum().observers, "the new node observes")
+        eventually(lambda: 4 in ground.state.quorum().observers, "the new node is an observer")
         ground.tools.call(tools.QUORUM, "--bootstrap-server", ground.cluster.bootstrap, "--command-config", node.directory / "server.properties",
                           "add-controller", timeout_s=90)
-        eventually(lambda: set(ground.state.quorum().voters) == {1, 2, 3, 4}, "four voters", 30)
+        eventually(lambda: set(ground.state.quorum().voters) == {1, 2, 3, 4}, "the quorum has four voters", 30)
         leader = ground.state.active_controller()
         ground.tools.ask(tools.QUORUM, "remove-controller", "--controller-id", leader.node_id, "--controller-directory-id",
                          _directory_id(leader), timeout_s=90)
-        eventually(lambda: set(ground.state.quorum().voters) == {1, 2, 3, 4} - {leader.node_id}, "three voters", 30)
-        check(ground.state.quorum().leader != leader.node_id, "it still leads")
+        eventually(lambda: set(ground.state.quorum().voters) == {1, 2, 3, 4} - {leader.node_id},
+                   "the removed controller leaves the voters", 30)
+        check(ground.state.quorum().leader != leader.node_id, "the removed controller is still the leader")
         ground.progress("with other voters")
         ground.state.active_controller().kill()
         ground.progress("without their first leader", 90)
         for dead in ground.nodes.values():
             if not dead.alive():
                 dead.start()
-        equal([], ground.settle(topic), "refused records")
+        equal([], ground.settle(topic), "the records whose sending failed")
 
 
 def _directory_id(node):

@@ -1,4 +1,6 @@
-"""Changes the voters of a quorum under load: the upgrade from kraft.version 0 to 1, and controllers that join automatically."""
+"""Tests the upgrade from kraft.version 0 to 1, and controllers that join the quorum automatically, under
+load.
+"""
 
 import re
 import shutil
@@ -21,14 +23,14 @@ def _directory_id(node):
 
 
 def _described(ground):
-    """{id: directory id} of the voters, as Apache's tool tells them."""
+    """Returns {node id: directory id} for the voters that Apache's quorum tool reports."""
     status = ground.tools.ask(tools.QUORUM, "describe", "--status")
     voters = re.search(r"CurrentVoters:\s+(.*)", status).group(1)
     return {int(i): directory for i, directory in re.findall(r'"id":\s*(\d+),\s*"directoryId":\s*"([^"]*)"', voters)}
 
 
 def _are_voters(ground, nodes):
-    equal({node.node_id: _directory_id(node) for node in nodes}, _described(ground), "voters")
+    equal({node.node_id: _directory_id(node) for node in nodes}, _described(ground), "the voters and their directory ids")
     return True
 
 
@@ -40,7 +42,7 @@ def _level(ground):
 def _upgraded(ground):
     try:
         ground.tools.ask(tools.FEATURES, "upgrade", "--feature", "kraft.version=1")
-    except Failure as failure:  # not all voters have told the leader of themselves yet
+    except Failure as failure:  # The upgrade fails until all voters have reported to the leader.
         print(f"{str(failure).splitlines()[0][:150]}", flush=True)
         return False
     return True
@@ -52,22 +54,23 @@ def test_raised(testbed):
         topic = ground.topic("raised", 3)
         ground.load(topic)
         equal("0", _level(ground), "kraft.version")
-        ground.state.active_controller().kill()  # the next leader has to be told anew
+        # The voters must then report their endpoints and versions to a new leader.
+        ground.state.active_controller().kill()
         ground.progress("without the first leader", 90)
         for dead in [node for node in ground.nodes.values() if not node.alive()]:
             dead.start()
         ground.cluster.await_brokers()
-        eventually(lambda: _upgraded(ground), "kraft.version is raised", 60, 1)
-        eventually(lambda: _level(ground) == "1", "kraft.version 1", 30)
-        eventually(lambda: _are_voters(ground, ground.nodes.values()), "voters with their directories", 30)
+        eventually(lambda: _upgraded(ground), "the upgrade of kraft.version succeeds", 60, 1)
+        eventually(lambda: _level(ground) == "1", "kraft.version is 1", 30)
+        eventually(lambda: _are_voters(ground, ground.nodes.values()), "all voters have their directory ids", 30)
         ground.progress("with kraft.version 1")
-        ground.cluster.voters = "dynamic"  # properties of later starts
+        ground.cluster.voters = "dynamic"  # This affects the properties of nodes that start from now on.
         node = ground.cluster.add(4, testbed.nodes[0], BOTH).start()
         ground.cluster.await_brokers()
-        eventually(lambda: 4 in ground.state.quorum().observers, "the new node observes")
+        eventually(lambda: 4 in ground.state.quorum().observers, "the new node is an observer")
         ground.tools.call(tools.QUORUM, "--bootstrap-server", ground.cluster.bootstrap, "--command-config", node.directory / "server.properties",
                           "add-controller", timeout_s=90)
-        eventually(lambda: set(ground.state.quorum().voters) == {1, 2, 3, 4}, "four voters", 30)
+        eventually(lambda: set(ground.state.quorum().voters) == {1, 2, 3, 4}, "the quorum has four voters", 30)
         for restarted in list(ground.nodes.values()):
             ground.cluster.restart(restarted)
             ground.progress(f"after node {restarted.node_id}'s restart", 90)
@@ -75,14 +78,15 @@ def test_raised(testbed):
         leader = ground.state.active_controller()
         ground.tools.ask(tools.QUORUM, "remove-controller", "--controller-id", leader.node_id, "--controller-directory-id",
                          _directory_id(leader), timeout_s=90)
-        eventually(lambda: set(ground.state.quorum().voters) == {1, 2, 3, 4} - {leader.node_id}, "three voters", 30)
+        eventually(lambda: set(ground.state.quorum().voters) == {1, 2, 3, 4} - {leader.node_id},
+                   "the removed controller leaves the voters", 30)
         ground.progress("with other voters", 90)
-        equal([], ground.settle(topic), "refused records")
+        equal([], ground.settle(topic), "the records whose sending failed")
         ground.check_metadata_logs()
 
 
 def test_joins_by_itself(testbed):
-    """With controller.quorum.auto.join.enable, a fourth controller becomes a voter, and does so again after losing its disk."""
+    """With auto-join enabled, a fourth controller becomes a voter, and does so again after losing its disk."""
     with _ground(testbed, "joins", "dynamic") as ground:
         topic = ground.topic("joined", 3)
         ground.load(topic)
@@ -90,7 +94,7 @@ def test_joins_by_itself(testbed):
         node.overrides.update(AUTO_JOIN)
         node.start()
         ground.cluster.await_brokers()
-        eventually(lambda: _are_voters(ground, ground.nodes.values()), "four voters", 60, 1)
+        eventually(lambda: _are_voters(ground, ground.nodes.values()), "the quorum has four voters", 60, 1)
         before = _directory_id(node)
         node.kill()
         ground.progress("without the fourth", 90)
@@ -98,11 +102,11 @@ def test_joins_by_itself(testbed):
         node.forget()
         node.start()
         ground.cluster.await_brokers()
-        check(_directory_id(node) != before, "the same directory")
-        eventually(lambda: _are_voters(ground, ground.nodes.values()), "four voters again", 60, 1)
+        check(_directory_id(node) != before, "the node kept its directory id although its disk was wiped")
+        eventually(lambda: _are_voters(ground, ground.nodes.values()), "the node rejoins with its new directory id", 60, 1)
         ground.state.active_controller().kill()
         ground.progress("with the fourth's vote", 90)
         for dead in [other for other in ground.nodes.values() if not other.alive()]:
             dead.start()
-        equal([], ground.settle(topic), "refused records")
+        equal([], ground.settle(topic), "the records whose sending failed")
         ground.check_metadata_logs()

@@ -1,4 +1,4 @@
-"""Hands a log directory from Apache Kafka to Dohle and back. Each new owner must find all data and continue with it."""
+"""Passes a log directory from Apache Kafka to Dohle and back. Each broker must find and extend all data."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from interop import drivers, tools
 
 
 class History:
-    """What was done to the directory so far, and the checks that all of it is there."""
+    """Writes data through the successive owners of a log directory, and checks that all of it survives."""
 
     def __init__(self, first, name):
         self.work = drivers.Work(first, drivers.LIBRDKAFKA)
@@ -28,13 +28,14 @@ class History:
                        "segment.bytes=1048576")
         gone = self.topic + ".gone"
         self.tools.ask(tools.TOPIC, "--create", "--topic", gone)
-        eventually(lambda: self.tools.offsets(gone) == [0], "the topic that is to go")  # Apache answers before its broker knows it
+        # Apache Kafka responds to CreateTopics before its broker knows the topic.
+        eventually(lambda: self.tools.offsets(gone) == [0], "the topic that will be deleted has a leader")
         self.tools.ask(tools.TOPIC, "--delete", "--topic", gone)
         self.tools.ask(tools.CONFIG, "--entity-type", "brokers", "--entity-default", "--alter", "--add-config", "log.cleaner.threads=2")
-        eventually(lambda: len(self.tools.offsets(self.topic)) == 3, "leaders")
+        eventually(lambda: len(self.tools.offsets(self.topic)) == 3, "all partitions have a leader")
 
     def go_on(self):
-        """This owner's part: records with every codec, offsets of two groups, a topic of its own."""
+        """Adds the current owner's data: records with every codec, a group's offsets, and a new topic."""
         self.owners += 1
         for codec in drivers.ALL_CODECS:
             self.placed += self.work.produce(self.topic, codec, self.end, self.end + 50)
@@ -43,30 +44,34 @@ class History:
         drivers.await_records(member, 250)
         self.work.leave(member)
         equal(sorted(drivers.value(i) for i in range(self.end - 250, self.end)), sorted(r[3] for r in drivers.records(member.lines)),
-              f"what the group had not read, owner {self.owners}")
+              f"the records that the group read from owner {self.owners}")
         mine = f"{self.topic}.owner{self.owners}"
         self.tools.ask(tools.TOPIC, "--create", "--topic", mine)
-        eventually(lambda: self.tools.offsets(mine) == [0], "leader")
+        eventually(lambda: self.tools.offsets(mine) == [0], "the new topic has a leader")
         self.tools.produce(mine, [f"k:{self.owners}"])
 
     def check(self):
         names = self.tools.ask(tools.TOPIC, "--list").split()
-        check(self.topic + ".gone" not in names, "a deleted topic is back")
+        check(self.topic + ".gone" not in names, "a deleted topic has reappeared")
         text = self.tools.ask(tools.TOPIC, "--describe", "--topic", self.topic)
-        contains(text, "retention.ms=86400001", "topic config")
+        contains(text, "retention.ms=86400001", "the topic's config")
         # An Apache broker that has just started may be fenced for a moment.
-        eventually(lambda: self.tools.ask(tools.TOPIC, "--describe", "--topic", self.topic).count("Leader: 1") == 3, "leaders")
-        contains(self.tools.ask(tools.CONFIG, "--entity-type", "brokers", "--entity-default", "--describe"), "log.cleaner.threads=2", "broker config")
-        contains(self.tools.call(tools.CLUSTER, "cluster-id", "--bootstrap-server", self.broker.bootstrap), "4L6g3nShT-eMCtK--X86sw", "cluster id")
+        eventually(lambda: self.tools.ask(tools.TOPIC, "--describe", "--topic", self.topic).count("Leader: 1") == 3,
+                   "all partitions have a leader")
+        contains(self.tools.ask(tools.CONFIG, "--entity-type", "brokers", "--entity-default", "--describe"), "log.cleaner.threads=2",
+                 "the brokers' default config")
+        contains(self.tools.call(tools.CLUSTER, "cluster-id", "--bootstrap-server", self.broker.bootstrap), "4L6g3nShT-eMCtK--X86sw",
+                 "the output of cluster-id")
         for owner in range(1, self.owners + 1):
-            equal([f"k:{owner}"], self.tools.consume(f"{self.topic}.owner{owner}", 1, "--from-beginning"), f"topic of owner {owner}")
+            equal([f"k:{owner}"], self.tools.consume(f"{self.topic}.owner{owner}", 1, "--from-beginning"),
+                  f"the topic of owner {owner}")
         member = self.work.member(self.topic, self.work.name("checker"))
         got = drivers.await_records(member, self.end)
         self.work.leave(member)
         expected = sorted((p, o, drivers.key(i), drivers.value(i)) for i, (p, o, _) in enumerate(self.placed))
-        equal(expected, sorted(got), "every record at its place")
+        equal(expected, sorted(got), "the records and their offsets")
         rows = tools.rows(self.tools.ask(tools.GROUP, "--describe", "--group", "reader", "--timeout", 60000), "PARTITION")
-        equal(self.tools.offsets(self.topic), [int(r["CURRENT-OFFSET"]) for r in rows], "committed offsets")
+        equal(self.tools.offsets(self.topic), [int(r["CURRENT-OFFSET"]) for r in rows], "the committed offsets")
 
 
 @pytest.mark.parametrize("ending", ["stopped", "killed"])
@@ -82,7 +87,9 @@ def test_dohle_then_apache(testbed, ending):
 
 
 def _pass_around(testbed, first, second, ending):
-    """A broker of the first kind writes the directory, one of the second kind continues, and the first takes it back."""
+    """Starts a broker of the kind `first`, passes its directory to one of the kind `second`, and passes it
+    back.
+    """
     name, kill = f"{first}_then_{second}_{ending}", ending == "killed"
     one = testbed.new_broker(f"exchange-{name}", kind=first)
     two = testbed.new_broker(f"exchange-{name}-second", kind=second)
@@ -98,21 +105,24 @@ def _pass_around(testbed, first, second, ending):
                 previous.kill() if kill else previous.stop()
                 owner.take_over(previous).start()
                 history.bind(owner)
-                eventually(lambda: len(history.tools.offsets(history.topic)) == 3, "leaders")
+                eventually(lambda: len(history.tools.offsets(history.topic)) == 3, "all partitions have a leader")
                 history.check()
                 history.go_on()
                 history.check()
             history.broker.stop()
             log = two.data / f"{history.topic}-0/00000000000000000000.log"
             text = history.tools.call(tools.DUMP, "--deep-iteration", "--files", log)
-            check("isvalid: false" not in text, "a batch is not valid")
+            check("isvalid: false" not in text, "the log contains an invalid batch")
             history.tools.call(tools.DUMP, "--index-sanity-check", "--files", log.with_suffix(".index"))
     finally:
         history.tools.close()
 
 
 def test_transaction_left_open(testbed):
-    """Dohle does not end a transaction that Apache Kafka left open. Apache's tool finds and aborts it, which unblocks consumers."""
+    """Dohle does not end a transaction that Apache Kafka left open.
+
+    Apache's tool finds and aborts it, which unblocks consumers.
+    """
     if testbed.kind == "apache":
         pytest.skip("Apache Kafka's transaction coordinator ends the transaction itself")
     one, two = testbed.new_broker("exchange-open", kind="apache"), testbed.new_broker("exchange-open-second")
@@ -126,12 +136,14 @@ def test_transaction_left_open(testbed):
         one.stop()
         apache.broker = two.take_over(one)
         two.start()
-        eventually(lambda: apache.offsets(topic) == [5], "its leader")
+        eventually(lambda: apache.offsets(topic) == [5], "the partition has a leader")
         found = apache.ask(tools.TRANSACTIONS, "find-hanging", "--topic", topic, "--max-transaction-timeout", 0)
         row = next(line.split() for line in found.splitlines() if line.startswith(topic))
-        equal([topic, "0", "1"], [row[0], row[1], row[5]], f"topic, partition and first offset in {row}")
+        equal([topic, "0", "1"], [row[0], row[1], row[5]], f"the topic, the partition and the start offset in {row}")
         apache.ask(tools.TRANSACTIONS, "abort", "--topic", topic, "--partition", 0, "--start-offset", row[5])
-        equal(["k:before", "k:behind"], apache.consume(topic, 2, "--from-beginning", "--isolation-level", "read_committed"), "what is committed")
-        check(topic not in apache.ask(tools.TRANSACTIONS, "find-hanging", "--topic", topic, "--max-transaction-timeout", 0), "it is still open")
+        equal(["k:before", "k:behind"], apache.consume(topic, 2, "--from-beginning", "--isolation-level", "read_committed"),
+              "the records with read_committed")
+        check(topic not in apache.ask(tools.TRANSACTIONS, "find-hanging", "--topic", topic, "--max-transaction-timeout", 0),
+              "the transaction is still open after the abort")
     finally:
         apache.close()

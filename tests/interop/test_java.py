@@ -1,6 +1,7 @@
-"""One test for each scenario in tests/interop/java and each version of kafka-clients.
+"""Defines one test for each scenario in tests/interop/java and each version of kafka-clients.
 
-One JVM runs all selected scenarios of a version, several at a time. Each test waits for the result of its scenario.
+One JVM runs all selected scenarios of a version, several at a time. Each test waits for the result of its
+scenario.
 """
 
 import re
@@ -41,12 +42,12 @@ def _scenarios(version, quick_prefix=None):
 
 
 class ScenarioRunner:
-    """The JVM that runs the scenarios. Interop.java describes the lines that it prints."""
+    """Controls the JVM that runs the scenarios. Interop.java describes the lines that it prints."""
 
     def __init__(self, broker, version, names):
         self._broker = broker
         self._child = Child([*jvm.command("Interop", version), broker.bootstrap, version, *names], broker.directory / "scenarios.log")
-        self._names = set(names)  # These scenarios have not passed yet.
+        self._names = set(names)  # The scenarios that have not passed yet.
         self._results = {}
 
     def check_passes(self, name):

@@ -21,19 +21,19 @@ def _parsed(lines, word):
 
 
 def _committed(environment, topic, group):
-    """{partition: offset} as another client sees it."""
+    """Returns the group's committed offsets as {partition: offset}, as another client sees them."""
     argv = [*drivers.python_command("offsets"), topic, group, "each"]
     out = run_process(argv, env=environment)[1]
     return {int(p): int(o) for p, o in (line.split() for line in out.splitlines())}
 
 
 def _promised(lines):
-    """{partition: offset}: the last commit that came back to its client."""
+    """Returns {partition: offset} for the last commits that the broker has acknowledged to the client."""
     return {int(p): int(o) for p, o in _parsed(lines, "committed")}
 
 
 def _read_all(broker, topic):
-    """{partition: [(offset, number)]} by librdkafka, from the beginning to the end."""
+    """Reads the whole topic with kcat, and returns {partition: [(offset, number)]}."""
     kcat = packages.command("kcat", "kcat")
     records = {}
     for p in range(PARTITIONS):
@@ -60,12 +60,15 @@ def test_under_load(testbed):
                               f"progress before kill {kill + 1}", 60)
                 time.sleep(chance.random() * 0.5)
                 broker.kill()
-                # The pipe may hold lines that were printed before the kill: all of them bind the broker.
+                # Some lines that were printed before the kill may still be in the pipe. Their commits must
+                # also have survived.
                 broker.start()
                 floor = {p: max(o, floor.get(p, 0)) for p, o in _promised(list(load.lines)).items()}
-                now = eventually(lambda: _committed(work.environment, topic, group), "committed offsets after the kill", 30)
+                now = eventually(lambda: _committed(work.environment, topic, group),
+                                 "the committed offsets can be read after the kill", 30)
                 for p, o in floor.items():
-                    check(now.get(p, -1) >= o, f"kill {kill + 1}: partition {p} was committed at {o}, now it is {now.get(p)}")
+                    check(now.get(p, -1) >= o,
+                          f"after kill {kill + 1}, the committed offset of partition {p} fell from {o} to {now.get(p)}")
             load.process.stdin.close()
             load.wait_for(lambda lines: "ended" in lines, "the load's end", 90)
         finally:
@@ -73,19 +76,19 @@ def test_under_load(testbed):
         lines = load.lines
         refused = {int(x[0]) for x in _parsed(lines, "refused")}
         acked = [(int(p), int(o), int(n)) for p, o, n in _parsed(lines, "acked")]
-        check(len(acked) > KILLS * 300, f"only {len(acked)} records acknowledged")
+        check(len(acked) > KILLS * 300, f"only {len(acked)} records were acknowledged")
         broker.restart()
         records = _read_all(broker, topic)
         broker.stop()
     for p, found in records.items():
-        equal(list(range(len(found))), [o for o, _ in found], f"offsets of partition {p}")
+        equal(list(range(len(found))), [o for o, _ in found], f"the offsets of partition {p}")
         numbers = [n for _, n in found]
-        equal(sorted(set(numbers)), numbers, f"partition {p}: each once, in order")
+        equal(sorted(set(numbers)), numbers, f"the values of partition {p}, which must be unique and in order")
         at = dict(found)
         for q, offset, number in acked:
             if q == p:
-                equal(number, at.get(offset), f"partition {p}, acknowledged at offset {offset}")
+                equal(number, at.get(offset), f"the record that was acknowledged at offset {offset} of partition {p}")
     everything = {n for found in records.values() for _, n in found}
     sent = {n for _, _, n in acked} | refused
-    check(everything <= sent, f"records that nobody sent: {sorted(everything - sent)[:10]}")
+    check(everything <= sent, f"the log contains records that were never sent: {sorted(everything - sent)[:10]}")
     print(f"{len(acked)} acknowledged, {len(refused)} refused, {KILLS} kills", flush=True)

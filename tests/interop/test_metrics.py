@@ -33,7 +33,7 @@ def kcat(broker, *args, stdin=None):
 
 
 def produce(broker, topic, count, *args):
-    """One request a record, so that every record is a batch of its own."""
+    """Produces each record in its own request, so that every record forms its own batch."""
     kcat(broker, "-P", "-t", topic, "-X", "batch.num.messages=1", "-X", "acks=all", *args, stdin="".join(f"value {i}\n" for i in range(count)))
 
 
@@ -41,34 +41,36 @@ def test_traffic(broker, admin):
     topic = "metrics.traffic"
     produce(broker, topic, 12)
     read = kcat(broker, "-C", "-t", topic, "-o", "beginning", "-e", "-q")
-    equal(12, len(read.splitlines()), "records read")
+    equal(12, len(read.splitlines()), "the number of records read")
     scrape = admin.scrape()
     topics = "kafka_server_brokertopicmetrics_"
-    equal(12, scrape.get(topics + "messagesin_total", topic=topic), "messages in")
-    equal(12, scrape.get(topics + "totalproducerequests_total", topic=topic), "produce requests")
-    equal(0, scrape.get(topics + "failedproducerequests_total", topic=topic), "failed produce requests")
+    equal(12, scrape.get(topics + "messagesin_total", topic=topic), "messagesin_total")
+    equal(12, scrape.get(topics + "totalproducerequests_total", topic=topic), "totalproducerequests_total")
+    equal(0, scrape.get(topics + "failedproducerequests_total", topic=topic), "failedproducerequests_total")
     size = scrape.get("kafka_log_log_size", topic=topic, partition="0")
-    equal(size, scrape.get(topics + "bytesin_total", topic=topic), "bytes in")
-    equal(size, scrape.get(topics + "bytesout_total", topic=topic), "bytes out")
-    check(scrape.get(topics + "messagesin_total") >= 12, "messages in of all topics")
-    equal(12, scrape.get("kafka_log_log_logendoffset", topic=topic, partition="0"), "log end offset")
-    equal(0, scrape.get("kafka_log_log_logstartoffset", topic=topic, partition="0"), "log start offset")
-    equal(12, scrape.get("kafka_topic_partition_current_offset", topic=topic, partition="0"), "high watermark")
-    equal(1, scrape.get("kafka_topic_partitions", topic=topic), "partitions of the topic")
-    equal(0, scrape.get("kafka_cluster_partition_underreplicated", topic=topic, partition="0"), "under-replicated")
+    equal(size, scrape.get(topics + "bytesin_total", topic=topic), "bytesin_total")
+    equal(size, scrape.get(topics + "bytesout_total", topic=topic), "bytesout_total")
+    check(scrape.get(topics + "messagesin_total") >= 12, "messagesin_total of all topics is below 12")
+    equal(12, scrape.get("kafka_log_log_logendoffset", topic=topic, partition="0"), "the log end offset")
+    equal(0, scrape.get("kafka_log_log_logstartoffset", topic=topic, partition="0"), "the log start offset")
+    equal(12, scrape.get("kafka_topic_partition_current_offset", topic=topic, partition="0"), "the high watermark")
+    equal(1, scrape.get("kafka_topic_partitions", topic=topic), "the number of partitions")
+    equal(0, scrape.get("kafka_cluster_partition_underreplicated", topic=topic, partition="0"), "the under-replicated flag")
     requests = {labels: value for (name, labels), value in scrape.samples.items() if name == "kafka_network_requestmetrics_requests_total"}
     produced = sum(value for labels, value in requests.items() if ("request", "Produce") in labels)
-    check(produced >= 12, f"Produce requests: {requests}")
+    check(produced >= 12, f"fewer than 12 Produce requests were counted: {requests}")
     errors = "kafka_network_requestmetrics_errors_total"
-    equal(produced, scrape.get(errors, request="Produce", error="NONE"), "Produce answers without an error")
-    equal(produced, scrape.get("kafka_network_requestmetrics_totaltimems_count", request="Produce"), "Produce times")
-    check(scrape.get("kafka_network_requestmetrics_totaltimems_sum", request="FetchConsumer") > 0, "Fetch times")
-    equal(1, scrape.get("kafka_brokers"), "brokers")
-    equal(3, scrape.get("kafka_server_kafkaserver_brokerstate"), "broker state")
-    equal(1, scrape.get("kafka_controller_kafkacontroller_activecontrollercount"), "active controllers")
+    equal(produced, scrape.get(errors, request="Produce", error="NONE"), "the number of successful Produce responses")
+    equal(produced, scrape.get("kafka_network_requestmetrics_totaltimems_count", request="Produce"),
+          "the number of timed Produce requests")
+    check(scrape.get("kafka_network_requestmetrics_totaltimems_sum", request="FetchConsumer") > 0,
+          "no time was recorded for Fetch requests")
+    equal(1, scrape.get("kafka_brokers"), "the number of brokers")
+    equal(3, scrape.get("kafka_server_kafkaserver_brokerstate"), "the broker state")
+    equal(1, scrape.get("kafka_controller_kafkacontroller_activecontrollercount"), "the number of active controllers")
     created = sum(v for (n, _), v in scrape.samples.items() if n.endswith("connection_creation_total"))
     closed = sum(v for (n, _), v in scrape.samples.items() if n.endswith("connection_close_total"))
-    check(created >= 2 and closed <= created, f"{created} connections made, {closed} closed")
+    check(created >= 2 and closed <= created, f"the connection counts are implausible: {created} created and {closed} closed")
 
 
 def test_refusals(broker, admin):
@@ -78,11 +80,13 @@ def test_refusals(broker, admin):
         run_program([packages.command("kcat", "kcat"), "-b", broker.bootstrap, "-P", "-t", topic, "-X", "message.max.bytes=3000000", "-X",
              "compression.codec=none"], stdin="x" * 2_000_000 + "\n")
     except Failure:
-        pass  # kcat tells of the refusal by its exit code
+        pass  # kcat exits with an error because the record is rejected.
     scrape = admin.scrape()
-    equal(1, scrape.get("kafka_server_brokertopicmetrics_messagesin_total", topic=topic), "messages in")
-    check(scrape.get("kafka_server_brokertopicmetrics_bytesrejected_total", topic=topic) > 2_000_000, "bytes rejected")
-    check(scrape.get("kafka_network_requestmetrics_errors_total", request="Produce", error="MESSAGE_TOO_LARGE") >= 1, "errors")
+    equal(1, scrape.get("kafka_server_brokertopicmetrics_messagesin_total", topic=topic), "messagesin_total")
+    check(scrape.get("kafka_server_brokertopicmetrics_bytesrejected_total", topic=topic) > 2_000_000,
+          "bytesrejected_total does not include the rejected record")
+    check(scrape.get("kafka_network_requestmetrics_errors_total", request="Produce", error="MESSAGE_TOO_LARGE") >= 1,
+          "the MESSAGE_TOO_LARGE error was not counted")
 
 
 def test_lag(broker, admin):
@@ -93,31 +97,34 @@ def test_lag(broker, admin):
         [packages.command("kcat", "kcat"), "-b", broker.bootstrap, "-G", group, "-X", "auto.offset.reset=earliest", "-X",
          "auto.commit.interval.ms=100", "-q", topic], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
-        eventually(lambda: admin.scrape().get("kafka_consumergroup_lag", **labels) == 0, "a live group without lag")
+        eventually(lambda: admin.scrape().get("kafka_consumergroup_lag", **labels) == 0, "the active group has no lag")
         scrape = admin.scrape()
-        equal(10, scrape.get("kafka_consumergroup_current_offset", **labels), "committed offset")
-        equal(0, scrape.get("kafka_consumergroup_lag_seconds", **labels), "lag in seconds of who has read all")
-        equal(1, scrape.get("kafka_consumergroup_members", consumergroup=group), "members")
-        equal(1, scrape.get("kafka_coordinator_group_groupmetadatamanager_numgroupsstable"), "stable groups")
+        equal(10, scrape.get("kafka_consumergroup_current_offset", **labels), "the committed offset")
+        equal(0, scrape.get("kafka_consumergroup_lag_seconds", **labels),
+              "the lag in seconds of a group that has read everything")
+        equal(1, scrape.get("kafka_consumergroup_members", consumergroup=group), "the number of members")
+        equal(1, scrape.get("kafka_coordinator_group_groupmetadatamanager_numgroupsstable"), "the number of stable groups")
     finally:
         member.terminate()
         member.wait(20)
     began = time.time()
     produce(broker, topic, 7)
     produced = time.time()
-    eventually(lambda: time.time() - produced > 1.2, "records that are more than a second old")
+    eventually(lambda: time.time() - produced > 1.2, "the records are more than a second old")
     before = time.time()
-    scrape = eventually(lambda: _empty(admin, group), "the group without members")
-    equal(10, scrape.get("kafka_consumergroup_current_offset", **labels), "committed offset")
-    equal(7, scrape.get("kafka_consumergroup_lag", **labels), "lag of an empty group")
-    equal(7, scrape.get("kafka_consumergroup_lag_sum", consumergroup=group, topic=topic), "lag of the topic")
+    scrape = eventually(lambda: _empty(admin, group), "the group has no members")
+    equal(10, scrape.get("kafka_consumergroup_current_offset", **labels), "the committed offset")
+    equal(7, scrape.get("kafka_consumergroup_lag", **labels), "the lag of a group without members")
+    equal(7, scrape.get("kafka_consumergroup_lag_sum", consumergroup=group, topic=topic), "the lag summed over the topic")
     seconds = scrape.get("kafka_consumergroup_lag_seconds", **labels)
-    check(before - produced - 0.01 <= seconds <= time.time() - began + 0.01, f"lag in seconds: {seconds}")
-    # What was looked up stays right as time goes by.
+    check(before - produced - 0.01 <= seconds <= time.time() - began + 0.01,
+          f"the lag of {seconds} s is not the age of the oldest unread record")
+    # The age must keep growing after the broker has looked up the record's timestamp.
     looked = time.time()
-    eventually(lambda: time.time() - looked > 0.3, "a later moment")
+    eventually(lambda: time.time() - looked > 0.3, "0.3 s have passed")
     later = admin.scrape().get("kafka_consumergroup_lag_seconds", **labels)
-    check(seconds + 0.29 <= later <= time.time() - began + 0.01, f"lag in seconds: {seconds}, then {later}")
+    check(seconds + 0.29 <= later <= time.time() - began + 0.01,
+          f"the lag did not grow with the time: it was {seconds} s and is now {later} s")
 
 
 def _empty(admin, group):
@@ -129,23 +136,24 @@ def test_health(admin):
     for path in ("/healthz", "/readyz", "/readyz?verbose"):
         equal(200, admin.ask(path)[0], path)
     status, headers, body = admin.ask("/metrics", "HEAD")
-    equal((200, ""), (status, body), "HEAD")
-    check(int(headers["Content-Length"]) > 1000, "the length that HEAD tells")
-    equal(404, admin.ask("/metric")[0], "an unknown path")
-    equal(405, admin.ask("/metrics", "POST")[0], "POST")
+    equal((200, ""), (status, body), "the status and the body of a HEAD request")
+    check(int(headers["Content-Length"]) > 1000, "the Content-Length of a HEAD request is too small")
+    equal(404, admin.ask("/metric")[0], "the status for an unknown path")
+    equal(405, admin.ask("/metrics", "POST")[0], "the status for a POST request")
 
 
 def test_not_ready_while_stopping(testbed):
-    # A stop takes some 20 ms: on a busy machine nobody may come to ask in them. Then another broker tells.
-    check(any(_last_answer(testbed.new_broker(f"metrics-stop-{i}")) == 503 for i in range(5)), "none says before its end that it isn't ready")
+    # A shutdown takes only about 20 ms, so a request can miss it on a busy machine. Try up to five brokers.
+    check(any(_last_answer(testbed.new_broker(f"metrics-stop-{i}")) == 503 for i in range(5)),
+          "no broker reported that it was not ready while shutting down")
 
 
 def _last_answer(broker):
-    """Of /readyz after SIGTERM; None if there was none."""
+    """Stops the broker with SIGTERM, and returns the last status of /readyz, or None if it did not respond."""
     broker.start()
     try:
         admin = Admin(broker)
-        equal(200, admin.ask("/readyz")[0], "before")
+        equal(200, admin.ask("/readyz")[0], "the status of /readyz before SIGTERM")
         broker.process.send_signal(signal.SIGTERM)
         last = None
         try:
@@ -153,7 +161,7 @@ def _last_answer(broker):
                 last = admin.ask("/readyz")[0]
         except OSError:
             pass
-        equal(0, broker.process.wait(60), "exit code")
+        equal(0, broker.process.wait(60), "the broker's exit code")
         return last
     finally:
         if broker.alive():
@@ -165,7 +173,7 @@ def test_port_taken(testbed, admin):
     try:
         other.start(timeout_s=20)
     except Failure as failure:
-        contains(str(failure), "metrics.port", "what the second broker says")
+        contains(str(failure), "metrics.port", "the error of the second broker")
         return
     other.kill()
     raise Failure("two brokers with one metrics.port")
@@ -177,7 +185,7 @@ def test_format_is_valid(broker, admin):
     python = packages.python_venv(pathlib.Path(__file__).parent / "metrics-requirements.txt")
     code = "import sys; from prometheus_client.parser import text_string_to_metric_families as parse; print(len(list(parse(sys.stdin.read()))))"
     families = int(run_program([python, "-c", code], stdin=text)[1])
-    check(families >= 90, f"{families} families")
+    check(families >= 90, f"the page has only {families} metric families")
 
 
 def test_many_partitions(testbed):
@@ -197,28 +205,32 @@ def test_many_partitions(testbed):
                 began = time.monotonic()
                 status, _, text = admin.ask("/metrics")
                 took.append(time.monotonic() - began)
-                equal(200, status, "status")
+                equal(200, status, "the HTTP status of /metrics")
                 texts.append(text)
         finally:
             over.set()
             meanwhile.join()
-        check(float("inf") not in pauses, "a request during the scrapes had no answer")
-        # Only now, as the threads here share one lock.
+        check(float("inf") not in pauses, "a Kafka request got no response during the scrapes")
+        # Parse only after the measurement, because parsing holds the GIL and would delay the measuring
+        # thread.
         inside = [float(re.search(r"^dohle_scrape_duration_seconds (\S+)$", t, re.M).group(1)) for t in texts]
         scrape = Scrape(texts[-1])
-        equal(10000, scrape.get("kafka_server_replicamanager_leadercount"), "partitions led")
+        equal(10000, scrape.get("kafka_server_replicamanager_leadercount"), "the number of partitions that the broker leads")
         print(f"scrape of 10,000 partitions: {min(inside) * 1000:.0f} to {max(inside) * 1000:.0f} ms, {min(took) * 1000:.0f} with transfer, "
               f"{len(texts[-1]) / 1e6:.1f} MB", flush=True)
         print(f"meanwhile {len(pauses)} requests were answered, the slowest in {max(pauses) * 1000:.1f} ms, the median in "
               f"{sorted(pauses)[len(pauses) // 2] * 1000:.1f} ms", flush=True)
-        # If requests stood behind scrapes, one or two would be answered for each of them.
-        check(len(pauses) > 5 * len(took), f"{len(pauses)} requests were answered during {len(took)} scrapes")
+        # If scrapes blocked Kafka requests, only one or two requests would complete per scrape.
+        check(len(pauses) > 5 * len(took), f"only {len(pauses)} requests completed during {len(took)} scrapes")
     finally:
         broker.kill()
 
 
 def _longest_pause(port, over, pauses):
-    """How long a request takes, again and again, on new connections so that all event loops are asked."""
+    """Appends the durations of Kafka requests to `pauses` until `over` is set.
+
+    Each request uses a new connection, so that all event loops are covered.
+    """
     while not over.is_set():
         began = time.monotonic()
         answered = answers(port)

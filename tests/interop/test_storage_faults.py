@@ -17,7 +17,7 @@ from harness.scenario import check, contains, equal, eventually
 from interop.admin_endpoint import Admin
 from interop.disk import Disk
 
-DISK_ERROR = "Disk error"  # librdkafka's text for KAFKA_STORAGE_ERROR
+DISK_ERROR = "Disk error"  # This is librdkafka's text for KAFKA_STORAGE_ERROR.
 CORRUPT_MESSAGE, STORAGE_ERROR, NOT_LEADER = 2, 56, 6
 APACHE_STOPS = "Apache Kafka shuts down when its only log directory refuses a write, and doesn't start with one that is read-only"
 
@@ -37,11 +37,12 @@ def create(broker, topic, partitions, *configs):
         connection.send(_protocol().request("CreateTopics", 7, body))
         result = _protocol().response("CreateTopics", 7, connection.receive())[1]["topics"][0]
     equal(0, result["errorCode"], f"the error code of CreateTopics ({result['errorMessage']})")
-    eventually(lambda: all(fetch_error(broker, topic, p, 0) == 0 for p in range(partitions)), f"leaders for {topic}")
+    eventually(lambda: all(fetch_error(broker, topic, p, 0) == 0 for p in range(partitions)),
+               f"all partitions of {topic} have a leader")
 
 
 def produce(broker, topic, partition, values, must=True):
-    """One batch a value, each tried once. What went wrong, as text."""
+    """Produces each value in its own batch without retries, and returns kcat's error output."""
     lines = "".join(f"{value}\n" for value in values)
     return kcat(broker, "-P", "-t", topic, "-p", partition, "-X", "acks=all", "-X", "retries=0", "-X", "message.timeout.ms=8000",
                 "-X", "batch.num.messages=1", stdin=lines, must=must)[2]
@@ -53,7 +54,7 @@ def consume(broker, topic, partition, offset="beginning"):
 
 
 def fetch_error(broker, topic, partition, offset):
-    """The partition's error in the answer to a Fetch v4."""
+    """Sends a Fetch v4 request and returns the partition's error code."""
     name = topic.encode()
     body = struct.pack(">iiiib", -1, 100, 0, 1 << 20, 0) + struct.pack(">ih", 1, len(name)) + name
     body += struct.pack(">iiqi", 1, partition, offset, 1 << 20)
@@ -62,7 +63,7 @@ def fetch_error(broker, topic, partition, offset):
         connection.sendall(struct.pack(">i", len(request)) + request)
         size = struct.unpack(">i", connection.recv(4, socket.MSG_WAITALL))[0]
         answer = connection.recv(size, socket.MSG_WAITALL)
-    # correlation, throttle, topics, name, partitions, index
+    # Skip the correlation id, throttle time, topic count, topic name, partition count and partition index.
     at = 4 + 4 + 4 + 2 + len(name) + 4 + 4
     return struct.unpack(">h", answer[at:at + 2])[0]
 
@@ -72,7 +73,7 @@ def values(first, end):
 
 
 def large(first, end):
-    """Of which fifty fill a segment: Kafka allows none of less than a mebibyte."""
+    """Returns values of 20 kB. About fifty of them fill a segment of Kafka's minimum size, 1 MiB."""
     return [f"value {i} " + "x" * 20_000 for i in range(first, end)]
 
 
@@ -91,7 +92,7 @@ def lines_with(broker, *parts):
     return [line for line in broker.log_path.read_text(errors="replace").splitlines() if all(part in line for part in parts)]
 
 
-# ---- one directory that refuses writes for a while
+# ---- A log directory that rejects writes temporarily
 
 def test_full_disk_gets_room(testbed):
     _check_refused_for_a_while(testbed, "ENOSPC", "free space")
@@ -111,54 +112,61 @@ def _check_refused_for_a_while(testbed, how, advice):
     produce(broker, "t", 0, values(0, 20))
     disk.fails(how, broker.data)
     for _ in range(3):
-        contains(produce(broker, "t", 0, values(900, 930), must=False), DISK_ERROR, f"a producer under {how}")
-    equal(values(0, 20), consume(broker, "t", 0), "what is stored is served")
+        contains(produce(broker, "t", 0, values(900, 930), must=False), DISK_ERROR, f"the producer's output during {how}")
+    equal(values(0, 20), consume(broker, "t", 0), "the records that are readable during the fault")
     told = lines_with(broker, "t-0", advice)
-    check(1 <= len(told) <= 3, f"{len(told)} lines of 90 refusals say {advice!r}\n{broker.log_tail()}")
-    check(Admin(broker).scrape().get("dohle_storage_errors_total") >= 3, "dohle_storage_errors_total")
+    check(1 <= len(told) <= 3,
+          f"expected 1 to 3 log lines with {advice!r} for 90 rejected writes, found {len(told)}\n{broker.log_tail()}")
+    check(Admin(broker).scrape().get("dohle_storage_errors_total") >= 3, "dohle_storage_errors_total did not count the errors")
     disk.is_well()
-    eventually(lambda: not produce(broker, "t", 0, values(20, 21), must=False), "the disk is used again without a restart")
+    eventually(lambda: not produce(broker, "t", 0, values(20, 21), must=False), "writes succeed again without a restart")
     eventually(lambda: _created(broker, "again"), "topics can be created again")
     produce(broker, "again", 0, values(0, 5))
     produce(broker, "t", 0, values(21, 40))
-    equal(values(0, 40), consume(broker, "t", 0), "all that was acknowledged, in order, and nothing else")
+    equal(values(0, 40), consume(broker, "t", 0), "the records after the fault")
     broker.restart()
-    equal(values(0, 40), consume(broker, "t", 0), "after a restart")
+    equal(values(0, 40), consume(broker, "t", 0), "the records after a restart")
     broker.stop()
 
 
 def _created(broker, topic):
-    """Tried again by eventually(): a Failure is a no."""
+    """Creates a topic and returns True. It raises Failure otherwise, which makes eventually() retry."""
     create(broker, topic, 1)
     return True
 
 
-# ---- the directory of the metadata log
+# ---- The directory of the metadata log
 
 def test_metadata_log_fails(testbed):
-    """A broker whose metadata log fails cannot learn of new leaders, so it exits and leaves the restart to its supervisor."""
+    """A broker whose metadata log fails cannot learn of new leaders, so it exits for its supervisor to
+    restart it.
+    """
     broker = new_broker(testbed, "metadata-log")
     disk = Disk(broker)
     broker.start()
     create(broker, "t", 1)
     produce(broker, "t", 0, values(0, 10))
     disk.fails("EIO", broker.data / "__cluster_metadata-0")
-    eventually(lambda: not broker.alive(), "the process ends", 60)
+    eventually(lambda: not broker.alive(), "the broker exits", 60)
     if testbed.kind == "dohle":
         equal(4, broker.process.returncode, "the exit code")
-        contains(broker.log_path.read_text(errors="replace").splitlines()[-1], "its metadata log has failed", "the last line")
+        contains(broker.log_path.read_text(errors="replace").splitlines()[-1], "its metadata log has failed",
+                 "the last line of the log")
     else:
         equal(1, broker.process.returncode, "the exit code")
     disk.is_well()
     broker.start()
-    equal(values(0, 10), consume(broker, "t", 0), "after the repair")
+    equal(values(0, 10), consume(broker, "t", 0), "the records after the repair")
     broker.stop()
 
 
-# ---- one of two directories
+# ---- One of two log directories
 
 def spread_over_two(testbed, name):
-    """A broker with records 0…9 in each of four partitions, two in each directory."""
+    """Starts a broker with two log directories, each with two partitions of ten records.
+
+    Returns the broker, its Disk, and the partitions of the first and of the second directory.
+    """
     broker = new_broker(testbed, name, directories=2)
     disk = Disk(broker)
     broker.start()
@@ -166,10 +174,10 @@ def spread_over_two(testbed, name):
     for p in range(4):
         produce(broker, "t", p, values(0, 10))
     where = {p: d for d in broker.all_data for p in range(4) if (d / f"t-{p}").is_dir()}
-    equal([0, 1, 2, 3], sorted(where), "partitions on the disk")
+    equal([0, 1, 2, 3], sorted(where), "the partitions on disk")
     good = [p for p in where if where[p] == broker.all_data[0]]
     bad = [p for p in where if where[p] == broker.all_data[1]]
-    check(len(good) == len(bad) == 2, f"the partitions are spread: {where}")
+    check(len(good) == len(bad) == 2, f"the partitions are not spread evenly over the directories: {where}")
     return broker, disk, good, bad
 
 
@@ -177,34 +185,41 @@ def check_offline(testbed, broker, good, bad):
     failed = str(broker.all_data[1])
     for p in good:
         produce(broker, "t", p, values(10, 15))
-        equal(values(0, 15), consume(broker, "t", p), f"partition {p} of the other directory")
+        equal(values(0, 15), consume(broker, "t", p), f"the records of partition {p} in the healthy directory")
     for p in bad:
-        check(fetch_error(broker, "t", p, 0) in (STORAGE_ERROR, NOT_LEADER), f"a fetch from partition {p}: {fetch_error(broker, 't', p, 0)}")
-    # The controller was told: nobody leads what lies there.
-    eventually(lambda: all(re.search(rf"partition {p}, leader -1,", kcat(broker, "-L", "-t", "t")[1]) for p in bad), "partitions without leader")
-    check(all(re.search(rf"partition {p}, leader 1,", kcat(broker, "-L", "-t", "t")[1]) for p in good), "the others keep theirs")
+        check(fetch_error(broker, "t", p, 0) in (STORAGE_ERROR, NOT_LEADER),
+              f"a fetch from the offline partition {p} returned the code {fetch_error(broker, 't', p, 0)}")
+    # The broker reports the failure to the controller, which leaves these partitions without a leader.
+    eventually(lambda: all(re.search(rf"partition {p}, leader -1,", kcat(broker, "-L", "-t", "t")[1]) for p in bad),
+               "the offline partitions have no leader")
+    check(all(re.search(rf"partition {p}, leader 1,", kcat(broker, "-L", "-t", "t")[1]) for p in good),
+          "a partition in the healthy directory lost its leader")
     if testbed.kind == "dohle":
         scrape = Admin(broker).scrape()
         equal(1.0, scrape.get("kafka_log_logmanager_offlinelogdirectorycount"), "offlinelogdirectorycount")
-        equal(1.0, scrape.get("kafka_log_logmanager_logdirectoryoffline", logDirectory=failed), "logdirectoryoffline of the failed one")
-        equal(0.0, scrape.get("kafka_log_logmanager_logdirectoryoffline", logDirectory=str(broker.all_data[0])), "logdirectoryoffline of the other")
-        contains("\n".join(lines_with(broker, failed, "offline")), "restart the broker", "the log says what to do")
+        equal(1.0, scrape.get("kafka_log_logmanager_logdirectoryoffline", logDirectory=failed),
+              "logdirectoryoffline of the failed directory")
+        equal(0.0, scrape.get("kafka_log_logmanager_logdirectoryoffline", logDirectory=str(broker.all_data[0])),
+              "logdirectoryoffline of the healthy directory")
+        contains("\n".join(lines_with(broker, failed, "offline")), "restart the broker",
+                 "the log lines about the offline directory")
 
 
 def check_all_back(broker, good, bad):
     for p in good:
-        equal(values(0, 15), consume(broker, "t", p), f"partition {p} after the repair")
+        equal(values(0, 15), consume(broker, "t", p), f"the records of partition {p} after the repair")
     for p in bad:
-        equal(values(0, 10), consume(broker, "t", p), f"partition {p} after the repair")
+        equal(values(0, 10), consume(broker, "t", p), f"the records of partition {p} after the repair")
         produce(broker, "t", p, values(10, 12))
-        equal(values(0, 12), consume(broker, "t", p), f"partition {p} takes records again")
+        equal(values(0, 12), consume(broker, "t", p), f"the records of partition {p} after new writes")
     broker.stop()
 
 
 def test_one_of_two_directories_fails(testbed):
     broker, disk, good, bad = spread_over_two(testbed, "fails")
     disk.fails("EIO", broker.all_data[1])
-    contains(produce(broker, "t", bad[0], values(900, 901), must=False), "Broker:", "a producer to the failed directory")
+    contains(produce(broker, "t", bad[0], values(900, 901), must=False), "Broker:",
+             "the output of a producer to the failed directory")
     check_offline(testbed, broker, good, bad)
     broker.kill()
     disk.is_well()
@@ -228,7 +243,8 @@ def _check_one_of_two_unusable_at_start(testbed, how):
     disk.fails(how, broker.all_data[1])
     broker.start()
     check_offline(testbed, broker, good, bad)
-    check(not any((broker.all_data[0] / f"t-{p}").exists() for p in bad), "an empty log in place of one that can't be reached")
+    check(not any((broker.all_data[0] / f"t-{p}").exists() for p in bad),
+          "the broker created an empty log for a partition of the unusable directory")
     broker.stop()
     disk.is_well()
     broker.start()
@@ -245,27 +261,27 @@ def test_read_only_at_start(testbed):
     disk.fails("EROFS", broker.data)
     try:
         broker.start(timeout_s=20)
-    except Exception as refusal:  # a Failure that carries the end of the log
-        contains(str(refusal), "ended with code", "the broker gives up")
-        contains(str(refusal), "read-only", "and says why")
+    except Exception as refusal:  # This is a Failure whose message includes the end of the log.
+        contains(str(refusal), "ended with code", "the startup failure")
+        contains(str(refusal), "read-only", "the broker's log")
     else:
-        check(False, "a broker runs on a read-only log directory")
+        check(False, "the broker started on a read-only log directory")
     disk.is_well()
     broker.start()
-    equal(values(0, 10), consume(broker, "t", 0), "after the repair")
+    equal(values(0, 10), consume(broker, "t", 0), "the records after the repair")
     broker.stop()
 
 
-# ---- corrupt and missing files
+# ---- Corrupt and missing files
 
 def with_segments(testbed, name):
-    """A broker that was killed, with a partition of several segments."""
+    """Returns a running broker whose partition t-0 has several segments."""
     broker = new_broker(testbed, name)
     broker.start()
     create(broker, "t", 2, "segment.bytes=1048576", "index.interval.bytes=1000")
     produce(broker, "t", 0, large(0, 200))
     produce(broker, "t", 1, large(0, 10))
-    check(len(segments(broker.data / "t-0")) > 3, "segments")
+    check(len(segments(broker.data / "t-0")) > 3, "the partition has fewer than four segments")
     return broker
 
 
@@ -281,18 +297,20 @@ def test_corrupt_closed_segment(testbed):
     broker = with_segments(testbed, "closed")
     broker.stop()
     first, second = segments(broker.data / "t-0")[:2]
-    flip(first, 8)  # the length of its first batch
+    flip(first, 8)  # This corrupts the length of the first batch.
     broker.start()
     next_offset = int(second.stem)
-    error = eventually(lambda: (fetch_error(broker, "t", 0, 0),) if fetch_error(broker, "t", 0, 0) != NOT_LEADER else None, "a leader")[0]
-    equal(CORRUPT_MESSAGE, error, "a fetch of what is corrupt")
-    equal(large(next_offset, 200), consume(broker, "t", 0, next_offset), "what lies behind it")
-    equal(large(0, 10), consume(broker, "t", 1), "another partition")
+    error = eventually(lambda: (fetch_error(broker, "t", 0, 0),) if fetch_error(broker, "t", 0, 0) != NOT_LEADER else None,
+                       "the partition has a leader")[0]
+    equal(CORRUPT_MESSAGE, error, "the error code of a fetch from the corrupt segment")
+    equal(large(next_offset, 200), consume(broker, "t", 0, next_offset), "the records after the corrupt segment")
+    equal(large(0, 10), consume(broker, "t", 1), "the records of another partition")
     produce(broker, "t", 0, large(200, 210))
-    equal(large(next_offset, 210), consume(broker, "t", 0, next_offset), "records produced since")
+    equal(large(next_offset, 210), consume(broker, "t", 0, next_offset), "the records after new writes")
     if testbed.kind == "dohle":
-        contains("\n".join(lines_with(broker, "t-0", "fetch fails")), first.name[:20], "the log names the segment")
-        equal(0.0, Admin(broker).scrape().get("kafka_log_logmanager_offlinelogdirectorycount"), "no directory is offline for that")
+        contains("\n".join(lines_with(broker, "t-0", "fetch fails")), first.name[:20], "the log lines about the failed fetch")
+        equal(0.0, Admin(broker).scrape().get("kafka_log_logmanager_offlinelogdirectorycount"),
+              "the number of offline directories")
     broker.stop()
 
 
@@ -302,16 +320,16 @@ def test_corrupt_unflushed_tail(testbed):
     active = segments(broker.data / "t-0")[-1]
     base = int(active.stem)
     batch = struct.unpack(">i", active.read_bytes()[8:12])[0] + 12
-    flip(active, 2 * batch + 100)  # in the records of its third batch
+    flip(active, 2 * batch + 100)  # This corrupts the records of the third batch.
     broker.start()
-    equal(large(0, base + 2), consume(broker, "t", 0), "up to the corrupt batch")
-    equal(large(0, 10), consume(broker, "t", 1), "another partition")
+    equal(large(0, base + 2), consume(broker, "t", 0), "the records before the corrupt batch")
+    equal(large(0, 10), consume(broker, "t", 1), "the records of another partition")
     produce(broker, "t", 0, large(base + 2, base + 12))
-    equal(large(0, base + 12), consume(broker, "t", 0), "records produced since")
+    equal(large(0, base + 12), consume(broker, "t", 0), "the records after new writes")
     broker.restart()
-    equal(large(0, base + 12), consume(broker, "t", 0), "after another start")
+    equal(large(0, base + 12), consume(broker, "t", 0), "the records after a restart")
     if testbed.kind == "dohle":
-        check(lines_with(broker, active.name, "is not whole, cutting"), "the log says what was cut off")
+        check(lines_with(broker, active.name, "is not whole, cutting"), "the broker did not log the truncation")
     broker.stop()
 
 
@@ -329,9 +347,9 @@ def test_lost_and_corrupt_indexes(testbed, clean):
     flip(logs[-1].with_suffix(".index"), 0, 16)
     logs[-1].with_suffix(".timeindex").unlink()
     broker.start()
-    equal(large(0, 200), consume(broker, "t", 0), "every record from the beginning")
+    equal(large(0, 200), consume(broker, "t", 0), "the records from the beginning")
     for offset in (3, int(logs[1].stem) + 5, int(logs[2].stem) + 7, int(logs[2].stem) + 30, 199):
-        equal(large(offset, 200), consume(broker, "t", 0, offset), f"records from {offset} on")
+        equal(large(offset, 200), consume(broker, "t", 0, offset), f"the records from offset {offset}")
     produce(broker, "t", 0, large(200, 210))
-    equal(large(0, 210), consume(broker, "t", 0), "records produced since")
+    equal(large(0, 210), consume(broker, "t", 0), "the records after new writes")
     broker.stop()

@@ -1,4 +1,4 @@
-"""The settings of a test run, and the brokers that a test creates."""
+"""Holds the settings of a test run, and the brokers that a test creates."""
 
 from harness import broker as brokers
 

@@ -59,13 +59,13 @@ class Tools:
         except Failure:
             self.close()
             raise
-        check(line is not None, f"the JVM ended in {name}\n{runner.log_tail()}")
+        check(line is not None, f"the JVM exited while running {name}\n{runner.log_tail()}")
         answer = json.loads(line)
         text = answer["out"] + answer["err"]
         if ok:
-            check(answer["status"] == 0, f"{name} {args}: exit code {answer['status']}\n{text[-3000:]}")
+            check(answer["status"] == 0, f"{name} {args} exited with code {answer['status']}\n{text[-3000:]}")
         else:
-            check(answer["status"] != 0, f"{name} {args}: expected to fail\n{text[-3000:]}")
+            check(answer["status"] != 0, f"{name} {args} succeeded but should have failed\n{text[-3000:]}")
         return text
 
     def ask(self, name, *args, **options):
@@ -84,9 +84,10 @@ class Tools:
         self._count += 1
         topic = f"tools.{hint}.{self._count}"
         words = [word for config in configs for word in ("--config", config)]
-        contains(self.ask(TOPIC, "--create", "--topic", topic, "--partitions", partitions, *words), f"Created topic {topic}", "output")
-        # Apache answers before the leaders are ready.
-        eventually(lambda: len(self.offsets(topic)) == partitions, "its leaders")
+        contains(self.ask(TOPIC, "--create", "--topic", topic, "--partitions", partitions, *words), f"Created topic {topic}",
+                 "the output of --create")
+        # Apache Kafka responds before the leaders are ready.
+        eventually(lambda: len(self.offsets(topic)) == partitions, "all partitions of the new topic have a leader")
         return topic
 
     def offsets(self, topic, time=-1):

@@ -1,5 +1,5 @@
-// How libraries that are preloaded are told what to do: by the first line of a file that an environment
-// variable names, read by system calls alone, so that what the library replaces isn't called.
+// Lets a test control an LD_PRELOAD library through the first line of a file that an environment variable
+// names. The file is read with raw system calls, to avoid the functions that the library intercepts.
 #pragma once
 
 #include <fcntl.h>
@@ -8,8 +8,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-// Into `line`, of `size` bytes, without its end. 0: the variable isn't set, or the file isn't there or is
-// empty.
+// Reads the first line of the file that the environment variable `variable` names into `line`, which has room
+// for `size` bytes, and removes the newline. Returns 1 on success. Returns 0 if the variable is unset, or if
+// the file is missing or empty.
 static int read_control(const char* variable, char* line, size_t size) {
   const char* path = getenv(variable);
   if (path == NULL) return 0;

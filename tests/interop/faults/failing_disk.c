@@ -1,8 +1,13 @@
-// Makes a program's disk fail: a library to be preloaded.
+// An LD_PRELOAD library that makes a program's file operations fail.
 //
-// FAILING_DISK names a file. As long as it is there, its one line says what happens: "EIO /some/directory" lets
-// every access to what lies below fail as on a broken device, "ENOSPC …" what needs room, "EROFS …" what changes
-// anything. It is looked at on each call, so that a test can break and mend the disk while the program runs.
+// The environment variable FAILING_DISK names a control file. While that file exists, its first line holds an
+// error and a directory, such as "EIO /some/directory". The error applies to all files below the directory:
+//
+//   EIO     Every intercepted operation fails, as on a broken device.
+//   ENOSPC  Operations that need space fail.
+//   EROFS   Operations that modify anything fail.
+//
+// The control file is read on every call, so a test can break and repair the disk while the program runs.
 #define _GNU_SOURCE
 #undef _FILE_OFFSET_BITS
 #include <dlfcn.h>
@@ -20,7 +25,7 @@
 
 enum kind { READS, GROWS, CHANGES, SYNCS };
 
-// The errno with which an access of that kind to the path fails, 0 if it doesn't.
+// Returns the errno with which an access of this kind to `path` must fail, or 0 if it may proceed.
 static int failure(enum kind kind, const char* path) {
   char line[4096];
   if (path == NULL || !read_control("FAILING_DISK", line, sizeof(line))) return 0;

@@ -1,7 +1,7 @@
-// Lets a program's wall clock jump: a library to be preloaded. The monotonic clock stays as it is.
+// An LD_PRELOAD library that shifts a program's wall clock. The monotonic clock is not affected.
 //
-// JUMPING_CLOCK names a file that holds a number: so many milliseconds are added to the time of day. It is looked at on each call, so that a test
-// can move the clock while the program runs; as long as it isn't there, nothing is added.
+// The environment variable JUMPING_CLOCK names a file that holds the offset in milliseconds. The file is read
+// on every call, so a test can move the clock while the program runs. If it is missing, the offset is 0.
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* The driver (see README.md) for librdkafka. */
+/* The test driver for librdkafka. ../README.md describes its commands. */
 #include <librdkafka/rdkafka.h>
 #include <poll.h>
 #include <stdio.h>

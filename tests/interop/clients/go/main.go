@@ -1,4 +1,4 @@
-// The driver (see README.md) for franz-go.
+// The test driver for franz-go. ../README.md describes its commands.
 package main
 
 import (

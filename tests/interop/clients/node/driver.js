@@ -1,4 +1,4 @@
-// The driver (see README.md) for kafkajs, which knows gzip only.
+// The test driver for kafkajs, whose only compression codec is gzip. ../README.md describes its commands.
 const { CompressionTypes, Kafka, logLevel } = require('kafkajs');
 
 const kafka = new Kafka({ brokers: [process.env.BOOTSTRAP], clientId: 'driver', logLevel: logLevel.ERROR });

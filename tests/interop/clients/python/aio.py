@@ -1,4 +1,4 @@
-"""The driver for aiokafka."""
+"""Implements the test driver for aiokafka. ../README.md describes its commands."""
 
 import asyncio
 

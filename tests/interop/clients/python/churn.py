@@ -1,9 +1,10 @@
-"""Creates short-lived topics, producers and groups, one round after another, until its input ends (librdkafka).
+"""Creates short-lived topics, producers and groups with librdkafka, round after round, until its input ends.
 
-    churn.py BOOTSTRAP
+  churn.py BOOTSTRAP
 
-A round deletes the topics and groups of earlier rounds, creates a topic, writes compressed records with keys to it, and
-reads them in a new group. It prints "round NUMBER" if it succeeded, and "failed NUMBER REASON" if a fault interrupted it.
+A round deletes the topics and groups of earlier rounds, creates a topic, writes compressed records with keys
+to it, and reads them in a new group. It prints "round NUMBER" if it succeeded, and "failed NUMBER REASON" if
+a fault interrupted it.
 """
 
 import itertools

@@ -1,4 +1,4 @@
-"""What the three Python drivers (see README.md) share."""
+"""Provides the code that the Python drivers share. See ../README.md."""
 
 import os
 import select
@@ -16,7 +16,7 @@ def value(i):
 
 
 def say(*words):
-    """In one write, whatever buffering Python has been told: others may write to the same pipe."""
+    """Prints a line with a single write, because another process may write to the same pipe."""
     sys.stdout.write(" ".join(map(str, words)) + "\n")
     sys.stdout.flush()
 

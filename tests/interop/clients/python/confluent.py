@@ -1,4 +1,4 @@
-"""The driver for confluent-kafka."""
+"""Implements the test driver for confluent-kafka. ../README.md describes its commands."""
 
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -7,7 +7,7 @@ import common
 
 
 def create(topic, partitions):
-    admin = AdminClient({"bootstrap.servers": common.BOOTSTRAP})  # must outlive the future
+    admin = AdminClient({"bootstrap.servers": common.BOOTSTRAP})  # The client must outlive the future.
     admin.create_topics([NewTopic(topic, partitions, 1)])[topic].result(30)
 
 

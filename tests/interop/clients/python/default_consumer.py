@@ -1,4 +1,4 @@
-"""A librdkafka consumer with default settings: see ../README.md, "Default consumer"."""
+"""Runs a librdkafka consumer with default settings. See "Default consumer" in ../README.md."""
 
 import select
 import sys

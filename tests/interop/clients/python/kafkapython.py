@@ -1,4 +1,4 @@
-"""The driver for kafka-python."""
+"""Implements the test driver for kafka-python. ../README.md describes its commands."""
 
 import os
 
@@ -27,9 +27,10 @@ def produce(topic, codec, first, end):
     producer.close()
 
 
-# kafka-python 3.0.12 forgets a rejoin that a poll began and didn't see the end of: when the leader's metadata changed after its assignment,
-# need_rejoin() is false by the next poll, and the member stays without heartbeats and records for ever (at Apache Kafka too, with polls of
-# 10 ms). So a poll lasts longer than JoinGroup and SyncGroup take on a busy machine.
+# kafka-python 3.0.12 abandons a rejoin that does not finish within the poll that started it. If the group
+# leader's metadata changed after its assignment, need_rejoin() is false at the next poll, and the member
+# never sends heartbeats or receives records again. With polls of 10 ms, this also happens against Apache
+# Kafka. A poll must therefore last longer than JoinGroup and SyncGroup take on a busy machine.
 POLL_MS = int(2000 * float(os.environ.get("DOHLE_PATIENCE", "1")))
 
 
@@ -45,7 +46,8 @@ def member(topic, group):
     consumer = KafkaConsumer(bootstrap_servers=common.BOOTSTRAP, group_id=group, auto_offset_reset="earliest",
                              enable_auto_commit=False, session_timeout_ms=6000, heartbeat_interval_ms=200,
                              metadata_max_age_ms=1000)
-    consumer.partitions_for_topic(topic)  # a leader that does not know the topic yet assigns nothing, and stays at it
+    # Load the metadata first. A group leader that does not know the topic assigns nothing and never recovers.
+    consumer.partitions_for_topic(topic)
     consumer.subscribe([topic], listener=Listener())
     while not common.input_ended():
         for records in consumer.poll(timeout_ms=POLL_MS).values():

@@ -1,4 +1,4 @@
-"""The driver (see README.md) for kcat; it makes no topics."""
+"""Implements the test driver for kcat, which cannot create or delete topics. See ../README.md."""
 
 import ctypes
 import re
@@ -17,7 +17,10 @@ def produce(topic, codec, first, end):
 
 
 def _tell_assignments(stream):
-    """kcat says `% Group g rebalanced (memberid …): assigned: topic [0], topic [1]` on its standard error."""
+    """Prints an `assigned` line for each rebalance that kcat reports on its standard error.
+
+    kcat's line has the form `% Group g rebalanced (memberid …): assigned: topic [0], topic [1]`.
+    """
     for line in stream:
         print(line, end="", file=sys.stderr)
         match = re.search(r"rebalanced .*: assigned:(.*)", line)
@@ -26,11 +29,12 @@ def _tell_assignments(stream):
 
 
 def _die_with_parent():
-    ctypes.CDLL(None).prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG: who kills the driver means kcat
+    ctypes.CDLL(None).prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG makes kcat exit when the driver is killed.
 
 
 def member(topic, group):
-    # Whole lines in one write each: what is said of assignments goes to the same pipe (kcat -u writes lines in pieces).
+    # stdbuf makes kcat write whole lines, because the `assigned` lines go to the same pipe. `kcat -u` would
+    # write each line in pieces.
     process = subprocess.Popen(
         ["stdbuf", "-oL", "kcat", "-b", common.BOOTSTRAP, "-G", group, "-X", "auto.offset.reset=earliest", "-X", "session.timeout.ms=6000", "-X",
          "heartbeat.interval.ms=200", "-X", "topic.metadata.refresh.interval.ms=1000", "-f", "record %p %o %k %s\n", topic],

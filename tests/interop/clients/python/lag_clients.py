@@ -1,7 +1,7 @@
-"""Real clients that a test of consumer lag controls: lag_clients.py BOOTSTRAP.
+"""Runs real clients under the control of a consumer lag test. The usage is `lag_clients.py BOOTSTRAP`.
 
-Each line of standard input is a JSON array with the name of a method of Clients and its arguments. The result is
-written to standard output as one line of JSON.
+Each line of standard input is a JSON array with the name of a method of Clients and its arguments. The result
+is written to standard output as one line of JSON.
 """
 
 import json
@@ -112,7 +112,9 @@ class Clients:
         thread.join()
 
     def _administer(self, request):
-        """Each attempt uses a new client, because librdkafka's admin client keeps asking a former leader."""
+        """Retries an admin request with a new client each time, because librdkafka keeps asking a former
+        leader.
+        """
         def attempt():
             admin = AdminClient(self.config)
             for future in request(admin).values():

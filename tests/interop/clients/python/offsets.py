@@ -1,4 +1,7 @@
-"""Prints the sum of a group's committed offsets of a topic, or each: `offsets.py TOPIC GROUP [each]`."""
+"""Prints the sum of a group's committed offsets for a topic.
+
+The usage is `offsets.py TOPIC GROUP [each]`. With `each`, it prints every partition and its offset instead.
+"""
 
 import sys
 

@@ -1,4 +1,7 @@
-"""Begins a transaction, has its records delivered, and dies without ending it: open_transaction.py BOOTSTRAP TOPIC RECORDS"""
+"""Begins a transaction, waits until its records are delivered, and exits without ending it.
+
+The usage is `open_transaction.py BOOTSTRAP TOPIC RECORDS`.
+"""
 
 import os
 import sys

@@ -1,4 +1,4 @@
-"""Members of a group that read no faster than they are told to (librdkafka): see ../README.md, «Readers»."""
+"""Runs librdkafka group members that read at a limited rate. See "Readers" in ../README.md."""
 
 import sys
 import threading
@@ -13,7 +13,8 @@ ending = threading.Event()
 
 
 def read():
-    # What is fetched ahead is bounded: the broker sees a reader that is slow, not one that hoards. New partitions are found within seconds.
+    # Prefetching is limited, so that the broker sees the slow read rate. The short refresh interval finds new
+    # partitions within seconds.
     consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": GROUP, "auto.offset.reset": "earliest", "queued.min.messages": max(AT_ONCE, 100),
                          "topic.metadata.refresh.interval.ms": 2000})
     consumer.subscribe([TOPIC])

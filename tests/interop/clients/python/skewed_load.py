@@ -1,10 +1,11 @@
-"""Writes to each partition of a topic at a rate of its own, reads some of them, and counts both (librdkafka).
+"""Writes to each partition at a separate rate, reads some partitions, and counts the bytes (librdkafka).
 
-    skewed_load.py BOOTSTRAP TOPIC RATES READERS
+  skewed_load.py BOOTSTRAP TOPIC RATES READERS
 
 RATES is a JSON list with the bytes per second for each partition. READERS is a JSON list with one list of
-partitions for each consumer. A line on standard input replaces RATES, and the end of the input stops the program.
-Every second it prints {"in": [...], "out": [...]} with the bytes acknowledged and consumed so far, by partition.
+partitions for each consumer. A line on standard input replaces RATES, and the end of the input stops the
+program. Every second it prints {"in": [...], "out": [...]} with the bytes acknowledged and consumed so far,
+by partition.
 """
 
 import json

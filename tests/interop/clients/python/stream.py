@@ -1,4 +1,4 @@
-"""The stream for librdkafka (confluent-kafka), with default settings but acks=all: see ../README.md, «Streams»."""
+"""Implements the stream client for librdkafka (confluent-kafka). See "Streams" in ../README.md."""
 
 import os
 import sys
@@ -12,7 +12,7 @@ HASTY = PATIENCE == "hasty"
 REQUESTS = {"socket.timeout.ms": 5000, "socket.connection.setup.timeout.ms": 5000, "reconnect.backoff.max.ms": 1000,
             "topic.metadata.refresh.interval.ms": 3000} if HASTY else {}
 SESSION = {"session.timeout.ms": os.environ.get("SESSION_TIMEOUT_MS", 6000), "heartbeat.interval.ms": 1000} if HASTY else {}
-MOST_OPEN = 20_000  # what waits for a leader is bounded: the history is checked record by record
+MOST_OPEN = 20_000  # The limit on unacknowledged records. It keeps the history small, because every record is checked.
 
 draining, ending = threading.Event(), threading.Event()
 saying = threading.Lock()

@@ -47,7 +47,7 @@ import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.errors.UnknownTopicIdException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 
-/** What the Admin client can ask and change. */
+/** Tests the operations of the Admin client. */
 final class AdminScenarios {
   private AdminScenarios() {}
 
@@ -118,7 +118,7 @@ final class AdminScenarios {
     Check.fails(InvalidConfigurationException.class, () -> admin.createTopics(
         List.of(new NewTopic(topic, 1, (short) 1).configs(Map.of("no.such.config", "1")))).all().get(), "config name");
     Check.that(!admin.listTopics().names().get().contains(topic), "a refused topic is there");
-    // One is refused, the other is made.
+    // In a single request, one topic is rejected and the other is created.
     String good = context.name("good");
     Map<String, KafkaFuture<Void>> values = admin.createTopics(
         List.of(new NewTopic(topic, -2, (short) 1), new NewTopic(good, 1, (short) 1))).values();
@@ -396,7 +396,7 @@ final class AdminScenarios {
     for (Map.Entry<String, FinalizedVersionRange> e : features.finalizedFeatures().entrySet()) {
       finalized.put(e.getKey(), e.getValue().minVersionLevel() + "-" + e.getValue().maxVersionLevel());
     }
-    // Whether these are finalized depends on what the broker serves; if they are, then so.
+    // A broker finalizes these features only if it supports them, and then at these levels.
     for (var e : Map.of("group.version", "1-1", "share.version", "1-1", "streams.version", "1-1", "transaction.version", "2-2").entrySet()) {
       String level = finalized.remove(e.getKey());
       Check.that(level == null || level.equals(e.getValue()), e.getKey() + " is " + level);

@@ -2,7 +2,7 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 
-/** Expectations; each throws Failed with what was expected and what came. */
+/** The assertions of the scenarios. Each throws Failed with the expected and the actual value. */
 final class Check {
   static final class Failed extends RuntimeException {
     Failed(String message) {
@@ -27,7 +27,7 @@ final class Check {
     return text.length() < 1500 ? text : text.substring(0, 1500) + "…";
   }
 
-  /** Runs body, which must throw (or fail with, as a future) exactly the class; returns it. */
+  /** Runs body, which must throw exactly this type, directly or from a future. Returns the exception. */
   static <T extends Throwable> T fails(Class<T> type, Callable<?> body, String what) {
     Object value;
     try {
@@ -40,10 +40,10 @@ final class Check {
     throw new Failed(what + ": expected " + type.getSimpleName() + ", got the value " + value);
   }
 
-  /** Waits are that many times as long, as in the harness. */
+  /** The factor by which timeouts are multiplied, as in the Python harness. */
   static final double PATIENCE = Double.parseDouble(System.getenv().getOrDefault("DOHLE_PATIENCE", "1"));
 
-  /** How long a scenario waits for an event. This only detects a hang, so it is generous enough for a busy machine. */
+  /** The timeout for an awaited event. It only detects a hang, so it is long enough for a busy machine. */
   static final long TIMEOUT_MS = 90_000;
 
   /** Polls until the condition holds, and fails after TIMEOUT_MS. */

@@ -14,7 +14,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.TimeoutException;
 
-/** Reading: seeking, offsets by time, pause, limits, resets. */
+/** Tests consumers: seeking, offsets for timestamps, pausing, fetch limits and offset resets. */
 final class ConsumerScenarios {
   private ConsumerScenarios() {}
 
@@ -192,11 +192,11 @@ final class ConsumerScenarios {
     }
   }
 
-  /** A waiting fetch answers when a record comes, not when its time is over. */
+  /** Checks that a waiting fetch returns as soon as a record arrives, and not only at its timeout. */
   private static void longPoll(Context context) throws Exception {
     String topic = context.topic(1);
     TopicPartition partition = new TopicPartition(topic, 0);
-    // It would wait longer than next() does.
+    // fetch.max.wait.ms exceeds the timeout of next(), so a fetch that is not woken fails the test.
     KafkaConsumer<String, String> consumer = context.consumer(null, "fetch.max.wait.ms", "120000", "request.timeout.ms", "180000");
     KafkaProducer<String, String> producer = context.producer();
     producer.partitionsFor(topic);
@@ -236,7 +236,7 @@ final class ConsumerScenarios {
       Map<TopicPartition, OffsetAndMetadata> committed = consumer.committed(Set.of(p0, p1));
       Check.equal(new OffsetAndMetadata(7, java.util.Optional.of(0), "a note"), committed.get(p0), "committed of partition 0");
       Check.equal(new OffsetAndMetadata(0), committed.get(p1), "committed of partition 1");
-      // A commit may go back: it is the client's word.
+      // The broker accepts a commit that moves the offset backwards.
       consumer.commitSync(Map.of(p0, new OffsetAndMetadata(3)));
       Check.equal(new OffsetAndMetadata(3), consumer.committed(Set.of(p0)).get(p0), "committed after going back");
       Check.fails(org.apache.kafka.common.errors.OffsetMetadataTooLarge.class, () -> {
@@ -278,7 +278,7 @@ final class ConsumerScenarios {
         List<?> partitions = consumer.partitionsFor(notMade);
         Check.that(partitions == null || partitions.isEmpty(), "partitions of a topic that is not there: " + partitions);
       } catch (TimeoutException | org.apache.kafka.common.errors.UnknownTopicOrPartitionException e) {
-        // Clients differ in how they say that it is not there.
+        // The client versions report a missing topic in different ways.
       }
     }
     Set<String> names = context.admin().listTopics().names().get();

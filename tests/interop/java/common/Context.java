@@ -20,7 +20,7 @@ import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.PartitionInfo;
 import org.apache.kafka.common.TopicPartition;
 
-/** What a scenario has at hand: clients that are closed after it, names that nobody else uses, control of the broker. */
+/** Gives a scenario unique names, control of the broker, and clients that are closed after the scenario. */
 final class Context implements AutoCloseable {
   static final class Shared implements AutoCloseable {
     final String bootstrap;
@@ -62,7 +62,10 @@ final class Context implements AutoCloseable {
     return shared.admin;
   }
 
-  /** Asks the runner to "restart" (SIGTERM, start), "kill" (SIGKILL, start); returns when the broker answers again. */
+  /**
+   * Asks the Python runner to "restart" (SIGTERM) or "kill" (SIGKILL) the broker and to start it again.
+   * Returns when the broker responds again.
+   */
   void broker(String verb) throws Exception {
     synchronized (System.out) {
       System.out.println("CONTROL\t" + verb);
@@ -72,12 +75,12 @@ final class Context implements AutoCloseable {
     Check.equal("done", answer, "the runner's answer to " + verb);
   }
 
-  /** A name that no other scenario and no other run has. */
+  /** Returns a name that no other scenario and no other client version uses. */
   String name(String hint) {
     return label.replace('/', '.') + "-" + hint + "-" + shared.version + "-" + sequence.incrementAndGet();
   }
 
-  /** Creates a topic of its own; configs are key, value, key, value… */
+  /** Creates a topic with a unique name and returns the name. configs alternates keys and values. */
   String topic(int partitions, String... configs) throws Exception {
     String topic = name("t");
     Map<String, String> map = new HashMap<>();
@@ -88,8 +91,11 @@ final class Context implements AutoCloseable {
   }
 
   /**
-   * Apache answers CreateTopics before its partitions can be written to. An idempotent producer that is too early may have its
-   * second batch appended before its first one, which is then out of order for ever: so wait until every leader answers.
+   * Waits until the leader of every partition responds.
+   *
+   * <p>Apache Kafka responds to CreateTopics before the partitions accept writes. An idempotent producer that
+   * starts too early may have its second batch appended before its first one, which is then permanently out
+   * of order.
    */
   void awaitLeaders(String topic, int partitions) throws Exception {
     Map<TopicPartition, OffsetSpec> all = new HashMap<>();
@@ -122,7 +128,7 @@ final class Context implements AutoCloseable {
     return producer;
   }
 
-  /** group null: no group. */
+  /** Returns a new consumer. If group is null, the consumer belongs to no group. */
   KafkaConsumer<String, String> consumer(String group, String... pairs) {
     KafkaConsumer<String, String> consumer = new KafkaConsumer<>(consumerProperties(group, pairs));
     open.add(() -> consumer.close(Duration.ofSeconds(2)));
@@ -144,7 +150,9 @@ final class Context implements AutoCloseable {
     open.add(closeable);
   }
 
-  /** Sends values prefix-0 … prefix-(count-1), without keys, to the partition; waits for all; returns the metadata. */
+  /**
+   * Sends the values prefix-0 to prefix-(count-1) without keys, and returns their metadata once acknowledged.
+   */
   List<RecordMetadata> fill(String topic, int partition, int count, String prefix) throws Exception {
     List<RecordMetadata> result = new ArrayList<>();
     try (KafkaProducer<String, String> producer = producer("linger.ms", "5")) {
@@ -169,7 +177,7 @@ final class Context implements AutoCloseable {
     return values;
   }
 
-  /** Every record of the topic, from the beginning to the end offsets, in the order of poll. */
+  /** Returns all records of the topic up to the current end offsets, in the order of polling. */
   List<ConsumerRecord<String, String>> readAll(String topic, String... pairs) throws Exception {
     try (KafkaConsumer<String, String> consumer = consumer(null, pairs)) {
       List<TopicPartition> partitions = new ArrayList<>();
@@ -214,7 +222,7 @@ final class Context implements AutoCloseable {
       try {
         open.get(i).close();
       } catch (Exception ignored) {
-        // A client that the scenario closed already, or that the broker's end left hanging: the scenario has its verdict.
+        // The client was already closed, or it hung because the broker stopped. Neither affects the result.
       }
     }
   }

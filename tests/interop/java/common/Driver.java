@@ -18,7 +18,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.TopicPartition;
 
-/** The driver (see tests/interop/clients/README.md) for Apache's own client. */
+/** The test driver for Apache's Java client. tests/interop/clients/README.md describes its commands. */
 public final class Driver {
   private static final String BOOTSTRAP = System.getenv("BOOTSTRAP");
 
@@ -89,14 +89,14 @@ public final class Driver {
 
   private static Thread reader;
 
-  /** Standard input can only be seen to end by reading it: a thread does. */
+  /** Returns whether standard input has ended. A background thread reads it, because reading blocks. */
   private static boolean ended() {
     if (reader == null) {
       reader = new Thread(() -> {
         try {
           while (System.in.read() >= 0) { }
         } catch (java.io.IOException e) {
-          // ended too
+          // A read error counts as the end of the input.
         }
       });
       reader.setDaemon(true);

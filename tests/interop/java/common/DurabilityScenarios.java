@@ -10,7 +10,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 
-/** What is still there after the broker went away: records, committed positions, topics, configs, clients that stay. */
+/** Tests that records, committed offsets, topics, configs and connected clients survive a broker restart. */
 final class DurabilityScenarios {
   private DurabilityScenarios() {}
 
@@ -74,7 +74,7 @@ final class DurabilityScenarios {
     return context.admin().describeConfigs(Set.of(resource)).all().get().get(resource).get(name).value();
   }
 
-  /** The same producer and the same consumer go on, nothing is lost, nothing comes twice. */
+  /** Checks that one producer and one consumer work across restarts without losing or duplicating records. */
   private static void clientsStay(Context context) throws Exception {
     String topic = context.topic(2);
     try (KafkaProducer<String, String> producer = context.producer("reconnect.backoff.ms", "50", "reconnect.backoff.max.ms", "200");

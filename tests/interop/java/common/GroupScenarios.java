@@ -16,7 +16,9 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.errors.FencedInstanceIdException;
 
-/** Consumer groups: members that come, leave, die, wait; every assignor; static members. */
+/**
+ * Tests consumer groups whose members join, leave, die or stay idle, with all assignors and static members.
+ */
 final class GroupScenarios {
   private static final String ASSIGNORS = "org.apache.kafka.clients.consumer.";
 
@@ -57,7 +59,9 @@ final class GroupScenarios {
     return member;
   }
 
-  /** Waits until the members have every partition exactly once, each the number that is its share (sorted). */
+  /**
+   * Waits until every partition has exactly one owner, and the members' sorted partition counts equal shares.
+   */
   private static void awaitShares(int partitions, List<Integer> shares, Member... members) throws Exception {
     Check.eventually("partitions shared as " + shares, () -> {
       Set<Integer> all = new HashSet<>();
@@ -81,7 +85,9 @@ final class GroupScenarios {
     }
   }
 
-  /** All values of the prefix came, each exactly once, each to the member that has its partition, in order. */
+  /**
+   * Checks that every value with this prefix reached the owner of its partition exactly once and in order.
+   */
   private static void checkDelivered(String prefix, int count, int partitions, Member... members) throws Exception {
     Check.eventually(count + " records of " + prefix, () -> {
       int n = 0;
@@ -126,7 +132,7 @@ final class GroupScenarios {
     Check.eventually("an empty group", () -> context.admin().describeConsumerGroups(List.of(group)).all().get().get(group).members().isEmpty());
     try (KafkaConsumer<String, String> after = context.consumer(group)) {
       after.subscribe(List.of(topic));
-      NotesScenarios.awaitAssignment(after); // fails if a record comes that was committed already
+      NotesScenarios.awaitAssignment(after); // This fails if an already committed record is delivered again.
     }
   }
 
@@ -169,7 +175,7 @@ final class GroupScenarios {
     Member[] members = new Member[3];
     for (int i = 0; i < 3; i++) members[i] = join(context, group, List.of(topic), pairs);
     awaitShares(2, List.of(0, 1, 1), members);
-    // Who hasn't joined yet has no partition either.
+    // A member that has not joined yet also has no partitions, so wait until all three are in the group.
     Check.eventually("three members at rest", () -> {
       var seen = context.admin().describeConsumerGroups(List.of(group)).all().get().get(group);
       return seen.members().size() == 3 && Compatible.state(seen).equals("STABLE");
@@ -212,7 +218,7 @@ final class GroupScenarios {
     awaitShares(4, List.of(2, 2), one, two);
     Set<Integer> ofTwo = two.partitions;
     int rebalances = one.rebalances.get();
-    two.close(); // a static member says no good-bye
+    two.close(); // A static member does not send LeaveGroup.
     Member again = join(context, group, List.of(topic), "group.instance.id", "two", "session.timeout.ms", "20000");
     Check.eventually("the same partitions again", () -> again.partitions.equals(ofTwo));
     send(context, topic, 4, "again", 40);

@@ -23,12 +23,14 @@ public final class Interop {
   private final List<Scenario> together = new ArrayList<>();
   private final List<Scenario> alone = new ArrayList<>();
 
-  /** A scenario that minds nobody: it has topics and groups of its own. */
+  /**
+   * Registers a scenario that can run concurrently with others, because it uses its own topics and groups.
+   */
   void add(String name, Body body) {
     together.add(new Scenario(name, body));
   }
 
-  /** A scenario that stops the broker or changes what others see. */
+  /** Registers a scenario that must run alone, because it stops the broker or changes shared state. */
   void addAlone(String name, Body body) {
     alone.add(new Scenario(name, body));
   }
@@ -76,7 +78,7 @@ public final class Interop {
     }
   }
 
-  /** The causes, and of the frames only ours. */
+  /** Returns the exception and its causes as text, with only the stack frames of the test code. */
   private static String told(Throwable thrown) {
     StringBuilder text = new StringBuilder();
     for (Throwable t = thrown; t != null; t = t.getCause()) {
@@ -88,7 +90,7 @@ public final class Interop {
     return text.toString();
   }
 
-  /** The frame of the scenario, not of Check. */
+  /** Returns the index of the first stack frame that belongs to a scenario rather than to Check. */
   private static int depth(Throwable thrown) {
     StackTraceElement[] frames = thrown.getStackTrace();
     for (int i = 0; i < frames.length; i++) {

@@ -12,9 +12,16 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * Load that goes on while the broker is killed: `Load BOOTSTRAP TOPIC PARTITIONS GROUP`, until standard input ends.
- * Prints, one line each: "acked PARTITION OFFSET NUMBER", "refused NUMBER why" (the record's fate is unknown), "committed PARTITION OFFSET"
- * (a commitSync that came back), "progress" now and then; at the end "ended".
+ * Produces and consumes while the broker is killed, until standard input ends. The arguments are BOOTSTRAP
+ * TOPIC PARTITIONS GROUP. The program prints these lines:
+ *
+ * <pre>
+ * acked PARTITION OFFSET NUMBER   The record was acknowledged.
+ * refused NUMBER REASON           Sending failed. The record may or may not be in the log.
+ * committed PARTITION OFFSET      A commitSync() succeeded.
+ * uncommitted REASON              A commitSync() failed.
+ * ended                           The program is about to exit.
+ * </pre>
  */
 public final class Load {
   private static volatile boolean stopping;
@@ -33,7 +40,7 @@ public final class Load {
       try {
         while (System.in.read() >= 0) { }
       } catch (java.io.IOException e) {
-        // ended
+        // A read error counts as the end of the input.
       }
       stopping = true;
     });

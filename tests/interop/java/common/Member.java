@@ -14,7 +14,7 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.WakeupException;
 
-/** A group member on a thread of its own: polls, commits after each poll, tells what it has and what it got. */
+/** A group member on its own thread. It commits after each poll, and exposes its assignment and records. */
 final class Member implements AutoCloseable {
   final List<ConsumerRecord<String, String>> records = Collections.synchronizedList(new ArrayList<>());
   final List<TopicPartition> revoked = Collections.synchronizedList(new ArrayList<>());
@@ -63,7 +63,7 @@ final class Member implements AutoCloseable {
         if (any) commit();
       }
     } catch (WakeupException e) {
-      // close() woke it.
+      // A wakeup ends the loop and is not an error.
     } catch (Throwable e) {
       error = e;
     }
@@ -73,7 +73,7 @@ final class Member implements AutoCloseable {
     try {
       consumer.commitSync();
     } catch (org.apache.kafka.clients.consumer.CommitFailedException | org.apache.kafka.common.errors.RebalanceInProgressException e) {
-      // A rebalance came in between; the next owner starts where the last commit was.
+      // A rebalance intervened. The partition's next owner starts at the last successful commit.
     }
   }
 

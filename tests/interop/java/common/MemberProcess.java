@@ -1,7 +1,10 @@
 import java.util.List;
 import java.util.Properties;
 
-/** A group member in a process of its own, to be killed: `MemberProcess TOPIC key=value…`; prints its partitions when they change. */
+/**
+ * A group member in its own process, so that a test can kill it. The arguments are TOPIC KEY=VALUE... It
+ * prints its partitions whenever they change.
+ */
 public final class MemberProcess {
   public static void main(String[] args) throws Exception {
     Properties properties = new Properties();

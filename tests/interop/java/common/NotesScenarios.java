@@ -14,7 +14,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.TopicPartition;
 
-/** The producers and consumers with which a beginner meets Kafka: three ways to send, three ways to commit. */
+/** Tests the clients of an introductory Kafka tutorial: three ways to send and three ways to commit. */
 final class NotesScenarios {
   static final String TEXT = "Apache Kafka is a distributed streaming platform - ";
 
@@ -120,7 +120,10 @@ final class NotesScenarios {
     Check.equal(expected, lines, "what the callbacks print");
   }
 
-  /** latest: what was there before the group came is not seen; what comes then is, with its place. */
+  /**
+   * Checks that with auto.offset.reset=latest, a new group reads only later records and commits them
+   * automatically.
+   */
   private static void consumeAutoCommit(Context context) throws Exception {
     String topic = context.topic(1);
     context.fill(topic, 0, 5, "before");

@@ -16,7 +16,7 @@ import org.apache.kafka.common.header.internals.RecordHeader;
 import org.apache.kafka.common.record.TimestampType;
 import org.apache.kafka.common.utils.Utils;
 
-/** Partitioning, codecs, acks, idempotence, timestamps, headers, refusals. */
+/** Tests producers: partitioning, codecs, acks, idempotence, timestamps, headers and rejected records. */
 final class ProducerScenarios {
   private ProducerScenarios() {}
 
@@ -105,7 +105,7 @@ final class ProducerScenarios {
     String topic = context.topic(2);
     produceWith(context, topic, codec, 1000);
     checkValues(context.readAll(topic), 1000);
-    // Small fetches cross batch boundaries.
+    // Read again with fetch limits that are smaller than a batch.
     checkValues(context.readAll(topic, "max.partition.fetch.bytes", "2000", "fetch.max.bytes", "3000"), 1000);
   }
 
@@ -130,7 +130,9 @@ final class ProducerScenarios {
     }
   }
 
-  /** The topic's compression.type makes the broker recompress. */
+  /**
+   * Checks that the records stay intact when the topic's compression.type makes the broker recompress them.
+   */
   private static void topicCodec(Context context, String codec) throws Exception {
     String topic = context.topic(2, "compression.type", codec);
     produceWith(context, topic, "lz4", 300);
@@ -170,7 +172,7 @@ final class ProducerScenarios {
   }
 
   private static void headersAndTimestamps(Context context) throws Exception {
-    // Retention would take records of 2001 away, sooner or later.
+    // The timestamps are from 2001 and earlier, so retention would otherwise delete the records.
     String topic = context.topic(1, "retention.ms", "-1");
     byte[] bytes = {0, -1, 127};
     try (KafkaProducer<String, String> producer = context.producer()) {
@@ -230,7 +232,7 @@ final class ProducerScenarios {
     try (KafkaProducer<String, String> producer = context.producer("max.request.size", "10000000")) {
       for (int i = 0; i < 3; i++) Check.equal((long) i, producer.send(new ProducerRecord<>(topic, i + big)).get().offset(), "offset");
     }
-    // A record larger than every fetch limit still comes.
+    // A record is delivered even if it exceeds every fetch limit.
     List<ConsumerRecord<String, String>> records =
         context.readAll(topic, "max.partition.fetch.bytes", "1000", "fetch.max.bytes", "1000");
     Check.equal(3, records.size(), "records");

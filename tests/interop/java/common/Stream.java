@@ -16,8 +16,9 @@ import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * A client that goes on while the cluster is being hurt, with default settings but acks=all: see tests/interop/clients/README.md, «Streams».
- * `Stream BOOTSTRAP TOPIC PARTITIONS NAME RATE GROUP|- idempotent|plain default|hasty`.
+ * The stream client for Apache's Java client. It keeps producing and consuming while nodes fail. See
+ * "Streams" in tests/interop/clients/README.md. The arguments are BOOTSTRAP TOPIC PARTITIONS NAME RATE
+ * GROUP|- idempotent|plain default|hasty.
  */
 public final class Stream {
   private static volatile boolean draining;
@@ -43,7 +44,7 @@ public final class Stream {
       BufferedReader lines = new BufferedReader(new InputStreamReader(System.in));
       while (lines.readLine() != null) draining = true;
     } catch (java.io.IOException e) {
-      // ended
+      // A read error counts as the end of the input.
     }
     draining = true;
     ending = true;
@@ -58,7 +59,7 @@ public final class Stream {
     Properties properties = new Properties();
     properties.put("bootstrap.servers", bootstrap);
     properties.put("acks", "all");
-    properties.put("delivery.timeout.ms", "300000");  // as librdkafka's
+    properties.put("delivery.timeout.ms", "300000");  // This matches librdkafka's default.
     properties.put("enable.idempotence", String.valueOf(idempotent));
     properties.put("key.serializer", "org.apache.kafka.common.serialization.StringSerializer");
     properties.put("value.serializer", "org.apache.kafka.common.serialization.StringSerializer");
@@ -71,7 +72,7 @@ public final class Stream {
       while (!draining) {
         long due = start + count * 1_000_000_000L / rate - System.nanoTime();
         if (due > 0) Thread.sleep(due / 1_000_000, (int) (due % 1_000_000));
-        // What waits for a leader is bounded: the history is checked record by record.
+        // Limit the unacknowledged records to keep the history small, because every record is checked.
         while (open.get() > 20_000 && !draining) Thread.sleep(1);
         send(producer, topic, count % partitions, name + "-" + count, open);
         count++;

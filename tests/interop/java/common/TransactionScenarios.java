@@ -12,7 +12,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.InvalidProducerEpochException;
 import org.apache.kafka.common.errors.ProducerFencedException;
 
-/** Transactions: what readers see of them, offsets that are part of them, fencing. */
+/** Tests transactions: their visibility to consumers, transactional offset commits, and fencing. */
 final class TransactionScenarios {
   private TransactionScenarios() {}
 
@@ -52,7 +52,7 @@ final class TransactionScenarios {
     all.addAll(Context.values("c", 0, 10));
     Check.equal(all, sorted(context.readAll(topic, "isolation.level", "read_uncommitted")), "read_uncommitted");
     try (KafkaConsumer<String, String> consumer = context.consumer(null)) {
-      // 15 records and 3 markers in each partition
+      // Each partition holds 15 records and 3 transaction markers.
       Check.equal(18L, consumer.endOffsets(Set.of(new TopicPartition(topic, 0))).get(new TopicPartition(topic, 0)), "end offset with markers");
     }
   }
@@ -109,14 +109,14 @@ final class TransactionScenarios {
       zombie.initTransactions();
       zombie.beginTransaction();
       zombie.send(new ProducerRecord<>(topic, 0, null, "zombie-0")).get();
-      successor.initTransactions(); // aborts the zombie's
+      successor.initTransactions(); // This aborts the zombie's transaction.
       transaction(successor, topic, "v", true);
       try {
         zombie.send(new ProducerRecord<>(topic, 0, null, "zombie-1")).get();
         zombie.commitTransaction();
         throw new Check.Failed("the zombie committed");
       } catch (ProducerFencedException | InvalidProducerEpochException e) {
-        // fenced at commit
+        // The zombie was fenced when it tried to commit.
       } catch (java.util.concurrent.ExecutionException e) {
         Check.that(e.getCause() instanceof ProducerFencedException || e.getCause() instanceof InvalidProducerEpochException,
             "the zombie's send failed with " + e.getCause());

@@ -13,8 +13,9 @@ import java.util.Map;
 import org.apache.kafka.common.utils.Exit;
 
 /**
- * Runs Apache's command line tools one after the other in one JVM, whose start costs more than most of them. A request is a line of
- * JSON on standard input, {"class": …, "args": […], "stdin": …}; the answer a line on standard output, {"status": n, "out": …, "err": …}.
+ * Runs Apache's command-line tools one after another in one JVM, because starting a JVM takes longer than
+ * most tools. A request is a line of JSON on standard input with the fields "class", "args" and "stdin". The
+ * response is a line of JSON on standard output with the fields "status", "out" and "err".
  */
 public final class ToolRunner {
   private static final class Ended extends RuntimeException {
@@ -23,10 +24,10 @@ public final class ToolRunner {
     }
   }
 
-  /** The first status that the tool wanted to end with: some tools catch what we throw, and end again. */
+  /** The first exit status that the tool requested. Some tools catch Ended and exit a second time. */
   private static Integer ended;
 
-  /** What a tool wants done at the end of its JVM, a producer's close for one. */
+  /** The shutdown hooks that the tool has registered, for example to close a producer. */
   private static final List<Runnable> hooks = new ArrayList<>();
 
   private static void end(int status) {

@@ -3,7 +3,7 @@ import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.ConsumerGroupDescription;
 
-/** What has another name in kafka-clients 4. */
+/** Wraps the calls that differ between client versions. This implementation is for kafka-clients 3. */
 final class Compatible {
   private Compatible() {}
 

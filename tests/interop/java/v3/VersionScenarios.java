@@ -4,7 +4,7 @@ import org.apache.kafka.clients.admin.Config;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.common.config.ConfigResource;
 
-/** What only kafka-clients 3 can do: poll(long), alterConfigs. */
+/** Tests the calls that exist only in kafka-clients 3: poll(long) and alterConfigs(). */
 final class VersionScenarios {
   private VersionScenarios() {}
 
@@ -14,7 +14,7 @@ final class VersionScenarios {
     interop.add("v3/alter_configs", VersionScenarios::alterConfigs);
   }
 
-  /** The old call replaces all configs of the topic. */
+  /** Checks that the deprecated alterConfigs() replaces all configs of the topic. */
   private static void alterConfigs(Context context) throws Exception {
     String topic = context.topic(1, "retention.ms", "1000000");
     ConfigResource resource = new ConfigResource(ConfigResource.Type.TOPIC, topic);

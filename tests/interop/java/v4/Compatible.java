@@ -4,7 +4,7 @@ import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.ConsumerGroupDescription;
 import org.apache.kafka.clients.admin.ListGroupsOptions;
 
-/** What had another name in kafka-clients 3. */
+/** Wraps the calls that differ between client versions. This implementation is for kafka-clients 4. */
 final class Compatible {
   private Compatible() {}
 

@@ -8,7 +8,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 
-/** What only kafka-clients 4 can do: groups of KIP-848, resets by duration, config resources. */
+/** Tests the features that need kafka-clients 4: KIP-848 groups, resets by duration and config resources. */
 final class VersionScenarios {
   private static final String[] CONSUMER_PROTOCOL = {"group.protocol", "consumer"};
 
