@@ -1,1 +1,1 @@
-"""Tests that inject faults into real clusters in network namespaces. They need root. See README.md."""
+"""Injects faults into real clusters in network namespaces. These tests need root. See README.md."""

@@ -1,4 +1,4 @@
-"""The fixtures of the chaos suite."""
+"""Defines the fixtures of the chaos suite."""
 
 import pytest
 

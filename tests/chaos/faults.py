@@ -1,4 +1,7 @@
-"""The faults that the chaos tests inject. Each fault affects one node, and has the methods begin() and end()."""
+"""Defines the faults that the chaos tests inject.
+
+Each affects one node and has the methods begin() and end().
+"""
 
 import contextlib
 import pathlib
@@ -15,7 +18,7 @@ HOUR_MS = 3_600_000
 
 
 class SmallDisk:
-    """A node's data on a small disk of its own (tmpfs), which can be full."""
+    """Puts a node's data directory on a small tmpfs, so that a test can fill the disk."""
 
     def __init__(self, node):
         self._path, self._filler = node.data, node.data / "filler"
@@ -33,14 +36,14 @@ class SmallDisk:
         self._filler.unlink()
 
     def close(self, keep):
-        """keep: what is on it goes on in the directory `data.kept` beside it."""
+        """Unmounts the disk. With `keep`, first copies its contents to the sibling directory `data.kept`."""
         if keep:
             shutil.copytree(self._path, self._path.with_suffix(".kept"), ignore=shutil.ignore_patterns(self._filler.name))
         run_process(["umount", "-l", self._path], check=False)
 
 
 class Clock:
-    """A node's wall clock, which can jump."""
+    """Shifts a node's wall clock. Create it before the node starts."""
 
     def __init__(self, node):
         library = packages.c_library(FAULTS / "jumping_clock.c")
@@ -58,7 +61,7 @@ class Fault:
 
     def __init__(self, ground, node, chance):
         self.ground, self.node = ground, node
-        self.hurts = ("node", node.node_id)  # one fault at a time of each
+        self.hurts = ("node", node.node_id)  # Only one fault with the same key can be active at a time.
 
     def __str__(self):
         return f"node {self.node.node_id} ({self.node.kind}): {self.what}"
@@ -85,10 +88,10 @@ class Paused(Fault):
 
 
 class _NetworkFault(Fault):
-    """Between the node and all others, or some of them."""
+    """Drops the packets between the node and `others`, which by default are all other nodes."""
 
     from_clients = False
-    hears = speaks = False  # what is left
+    hears = speaks = False  # Whether the node can still receive packets, and whether it can still send them.
 
     def __init__(self, ground, node, chance, others=None):
         super().__init__(ground, node, chance)
@@ -132,7 +135,7 @@ class Mute(_NetworkFault):
 
 
 class CutFromOne(_NetworkFault):
-    """Both can still be reached by the third: the network isn't transitive."""
+    """Disconnects two nodes from each other, while the remaining nodes can still reach both."""
 
     def __init__(self, ground, node, chance):
         other = chance.choice([i for i in ground.nodes if i != node.node_id])
@@ -163,8 +166,11 @@ class FullDisk(Fault):
 
 
 class WrongClock(Fault):
-    """A jump, and one back. By more than a week forward records would be old enough to be deleted, by more than an hour backward those of
-    producers would lie too far in the future (message.timestamp.after.max.ms)."""
+    """Shifts the node's clock, and later shifts it back.
+
+    The offsets are limited. More than a week forward would make retention delete the records. More than an
+    hour backward would make the producers' timestamps exceed message.timestamp.after.max.ms.
+    """
 
     def __init__(self, ground, node, chance):
         super().__init__(ground, node, chance)
@@ -180,5 +186,6 @@ class WrongClock(Fault):
 
 
 _ALL = [Killed, Killed, Paused, CutFromNodes, CutFromAll, Deaf, Mute, CutFromOne, Lossy, FullDisk, WrongClock]
-# Apache Kafka ends when its only log directory refuses a write.
+# The faults that each kind of node can survive. Apache Kafka exits when its only log directory rejects a
+# write.
 BORNE_BY = {DOHLE: _ALL, APACHE: [fault for fault in _ALL if fault is not FullDisk]}

@@ -1,4 +1,4 @@
-"""The cluster into which the chaos tests and the soak test inject faults."""
+"""Provides the cluster into which the chaos tests and the soak test inject faults."""
 
 import itertools
 import random
@@ -12,7 +12,7 @@ from interop.ground import Ground
 
 
 class ChaosGround(Ground):
-    """A cluster whose nodes have their own network namespaces and clocks. With `small_disks`, their disks can be filled."""
+    """Runs nodes with their own network namespaces and clocks. With `small_disks`, their disks can be filled."""
 
     def __init__(self, testbed, name, nodes, small_disks=True, **overrides):
         super().__init__(testbed, name, nodes, network=Namespaces(), **overrides)
@@ -80,11 +80,13 @@ class ChaosGround(Ground):
         self.cluster.await_whole()
         self._record("all replicas are in sync")
         refused = super().settle(topic, partitions)
-        equal([], refused, "refused records")
-        eventually(lambda: self.check_internal_replicas() is None, "the groups' topic is the same everywhere")
+        equal([], refused, "the records whose sending failed")
+        eventually(lambda: self.check_internal_replicas() is None, "the replicas of __consumer_offsets are identical")
         self.check_metadata_logs()
 
 
 def combined_nodes(kinds, count):
-    """Describes `count` nodes that are brokers and controllers, and that take their kinds from `kinds` in turn."""
+    """Describes `count` nodes that are brokers and controllers, and that take their kinds from `kinds` in
+    turn.
+    """
     return {i + 1: (kind, BOTH) for i, kind in zip(range(count), itertools.cycle(kinds))}

@@ -1,4 +1,4 @@
-"""A client that attacks every listener of a cluster continuously, with valid and invalid requests.
+"""Attacks every listener of a cluster continuously, with valid and invalid requests.
 
 The attacks run in their own process at a low priority, because a real attacker does not take processor time
 away from the brokers. hostile_requests.py explains what the client may send.
@@ -28,7 +28,10 @@ _HELD_CONNECTIONS = 20  # The number of connections that each thread keeps open 
 
 
 class HostileClient:
-    """Controls the attacking process. The client is paused at first. As a context manager, it kills the process on exit."""
+    """Controls the attacking process, which starts paused.
+
+    As a context manager, it kills the process on exit.
+    """
 
     def __init__(self, cluster, seed, log_path):
         for topic in OWN_TOPICS:
@@ -67,7 +70,7 @@ class HostileClient:
 
 
 class _Listener:
-    """One listener, and the APIs that it announces."""
+    """Holds the address of one listener and the APIs that it advertises."""
 
     def __init__(self, protocol, address):
         self.host, self.port = address
@@ -79,7 +82,7 @@ class _Listener:
 
 
 class _Attacks:
-    """The attacks of one thread. Each public method is one attack on a randomly chosen listener."""
+    """Performs the attacks of one thread. Each attack method targets a randomly chosen listener."""
 
     def __init__(self, target, rng):
         self._target, self._rng = target, rng
@@ -151,7 +154,7 @@ def _expensive_requests(protocol):
 
 
 class _Attacker:
-    """The attacking process. Each list in _THREADS names the attacks among which one thread chooses."""
+    """Runs the attacking threads. Each list in _THREADS names the attacks among which one thread chooses."""
 
     _THREADS = [["random_requests"], ["random_requests", "damaged_request"],
                 ["other_protocol", "unfinished_request", "unread_responses"], ["expensive_request"]]

@@ -1,8 +1,8 @@
 """Generates random requests for every API from Apache Kafka's schemas.
 
-A broker without authentication carries out whatever an administrator or a member of the cluster asks of it. The
-generator therefore names only its own topics and groups, and never the id of a real node. Within these rules, every
-field gets small, extreme or very long values.
+A broker without authentication executes any administrative or inter-broker request. The generator therefore
+names only its own topics and groups, and never the id of a real node. Within these rules, every field gets
+small, extreme or very long values.
 """
 
 import re
@@ -24,7 +24,7 @@ _QUORUM_APIS = {"Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "DescribeQuorum", 
 
 
 class HostileRequests:
-    """A generator for one listener. `apis` maps the name of each API that the listener serves to its versions."""
+    """Generates requests for one listener. `apis` maps each API that the listener serves to its versions."""
 
     def __init__(self, protocol, apis, cluster_id, rng):
         self._protocol, self._apis, self._cluster_id, self._rng = protocol, apis, cluster_id, rng
@@ -38,7 +38,7 @@ class HostileRequests:
         return self._protocol.request(api, version, body, client_id=client_id)
 
     def damaged(self):
-        """Returns a request that was cut off, or in which a byte behind the API's key and version was changed."""
+        """Returns a request that is truncated, or in which a byte after the API key and version is changed."""
         api = self._rng.choice(sorted(self._apis))
         request = bytearray(self.well_formed(api))
         if api in _MAY_CHANGE_BYTES:

@@ -34,7 +34,10 @@ from interop.ground import RF
     pytest.param(faults.WrongClock, True, True, id="wrong_clock"),
 ])
 def test_single_fault(testbed, fault, of_controller, goes_on):
-    """Injects one fault into the active controller or another node. With `goes_on`, clients must make progress during the fault."""
+    """Injects one fault into the active controller or another node.
+
+    With `goes_on`, clients must make progress during the fault.
+    """
     name = f"chaos-{fault.__name__}-{'controller' if of_controller else 'broker'}"
     with ChaosGround(testbed, name, combined_nodes(testbed.nodes, 3)) as ground:
         topic = ground.topic("hurt", 3)
@@ -53,27 +56,33 @@ def test_single_fault(testbed, fault, of_controller, goes_on):
 
 
 def test_full_disk_hands_over(testbed):
-    """A leader with a full disk hands over to an in-sync replica, and catches up without a restart once there is space."""
-    # Of the partitions that it follows its leaders don't wait for that long either.
+    """A leader with a full disk hands over to an in-sync replica.
+
+    It catches up without a restart once it has space.
+    """
+    # The long lag time shows that the victim also leaves the ISRs of the partitions that it follows without
+    # waiting for that timeout.
     with ChaosGround(testbed, "chaos-hands-over", combined_nodes([DOHLE], 3), **{"replica.lag.time.max.ms": "600000"}) as ground:
         topic = ground.topic("full", 3)
         ground.load(topic)
         controller = ground.state.active_controller()
         victim = next(node for node in ground.nodes.values() if node is not controller)
-        check(victim.node_id in {p.leader for p in ground.state.partitions(topic).values()}, "it leads nothing")
+        check(victim.node_id in {p.leader for p in ground.state.partitions(topic).values()},
+              "the victim leads no partition before the fault")
         pid, hurt = victim.pid, faults.FullDisk(ground, victim, ground.chance)
         ground.begin(hurt)
-        eventually(lambda: victim.node_id not in {p.leader for p in ground.state.partitions(topic).values()}, "others lead", 20)
+        eventually(lambda: victim.node_id not in {p.leader for p in ground.state.partitions(topic).values()},
+                   "the victim has handed over all its leaderships", 20)
         ground.progress(f"while {hurt}", 60)
         paused_ms = max(longest_gap_ms([ack for ack in stream.acks() if ack.partition == p]) for stream in ground.streams for p in range(3))
         print(f"no acknowledgement of a partition for at most {paused_ms:.0f} ms", flush=True)
         ground.end(hurt)
         ground.settle(topic)
-        equal(pid, victim.pid, "its process")
+        equal(pid, victim.pid, "the victim's process id")
 
 
 def _everything(testbed, name, nodes, replication_factor=RF, **overrides):
-    """Faults drawn from the seed begin and end, for a minority of the nodes at a time as a rule, now and then for more."""
+    """Injects random faults, usually into a minority of the nodes at a time, and then checks the result."""
     with ChaosGround(testbed, f"chaos-{name}", nodes, **overrides) as ground:
         partitions = 2 * len(nodes)
         topic = ground.topic("everything", partitions, replication_factor, **{"min.insync.replicas": replication_factor - 1})
@@ -103,12 +112,12 @@ def test_hostile_client_with_faults(testbed):
 
 
 class LatencyTargetMissed(Exception):
-    """The cluster worked correctly, but the other clients waited too long."""
+    """Reports that the cluster worked correctly, but that the other clients waited too long."""
 
 
 @pytest.mark.xfail(raises=LatencyTargetMissed, reason="A flood of requests with 100,000 entries still raises the p99 about fivefold on two cores.")
 def test_hostile_client_and_latency(testbed):
-    """A hostile client at most doubles the 99th percentile of the time that other clients wait for an acknowledgement.
+    """A hostile client at most doubles the 99th percentile of the other clients' produce latency.
 
     Calm periods and attacks alternate, so that other work on the machine affects both alike.
     """
@@ -153,6 +162,6 @@ def test_both_kinds(testbed):
 
 
 def test_control(testbed):
-    """Runs Apache Kafka alone, so a failure points to the test or to Kafka. It has only two nodes, to save memory."""
+    """Runs only Apache Kafka, so a failure points to the test or to Kafka. It uses two nodes to save memory."""
     of_two = {name: "2" for name in ("default.replication.factor", "offsets.topic.replication.factor")}
     _everything(testbed, "control", {1: (APACHE, BOTH), 2: (APACHE, BROKER)}, 2, **of_two, **{"min.insync.replicas": "1"})
