@@ -1,8 +1,9 @@
-# Our protocol against the jars of Apache Kafka. These tests need Maven the first time.
+# These tests compare Dohle's protocol and configuration with Apache Kafka's jars. Their first run needs
+# Maven.
 add_test(NAME kafka_schema_conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/schema/run.sh)
 set_tests_properties(kafka_schema_conformance PROPERTIES LABELS conformance TIMEOUT 900)
 
-# Not a dohle_test: run.sh makes what it reads first.
+# This is not a dohle_test, because codec/run.sh must first generate its input.
 dohle_program(kafka_vectors_test ON_REQUEST PROFILE common_test
   SRCS codec/vectors_test.cc DEPS kafka_inspection GTest::gtest GTest::gtest_main)
 add_test(NAME kafka_codec_conformance
@@ -16,7 +17,7 @@ add_test(NAME kafka_config_values_conformance
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/config/run_values.sh $<TARGET_FILE:config_values>)
 set_tests_properties(kafka_config_values_conformance PROPERTIES LABELS "conformance;long" TIMEOUT 900)
 
-# What the operator writes for its brokers, read by a broker.
+# Checks that a broker can load the configuration that the operator writes.
 dohle_test(operator_server_properties_test
   SRCS operator/server_properties_test.cc
   DEPS operator_resources broker_config)

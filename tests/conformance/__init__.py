@@ -1,1 +1,1 @@
-"""Suites that compare Dohle with Apache Kafka and with its own documentation."""
+"""Contains the suites that compare Dohle with Apache Kafka and with its own documentation."""

@@ -1,11 +1,16 @@
-// Makes test vectors with Apache Kafka's own classes, and checks ours with them.
+// Generates test vectors with Apache Kafka's own classes, and uses those classes to check Dohle's output.
 //
-//   java -cp <jars> Vectors.java make <directory> <seed>     random messages of every kind in every version, batches, tables
-//   java -cp <jars> Vectors.java check <directory>           reads the batches that our side wrote (written.bin)
+//   java -cp <jars> Vectors.java make <directory> <seed>   Writes the files below.
+//   java -cp <jars> Vectors.java check <directory>         Checks the batches that Dohle wrote to written.bin.
 //
-// messages.bin: for each message: name, version (int16), its bytes, and how our ToString must print it once decoded.
-// metadata.bin: metadata records: version (int16) and framed bytes.
-// batches.bin: for each batch: its bytes, and its records as text. Strings and bytes: int32 length in front.
+// messages.bin  Random messages of every type and version. Each entry has the name, the version (int16), the
+//               encoded bytes, and the text that Dohle's ToString() must print for them.
+// metadata.bin  Metadata records. Each entry has the version (int16) and the framed bytes.
+// batches.bin   Record batches. Each entry has the encoded bytes and the records as text.
+// errors.txt    The error codes with their names and whether they are retriable.
+// headers.txt   The header versions of every API version.
+//
+// A name has an int16 length prefix. All other strings and byte arrays have an int32 length prefix.
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -73,7 +78,7 @@ public class Vectors {
     out.write(bytes);
   }
 
-  // Every definition in the jars of the class path, with the class that was generated from it.
+  // Loads every message definition from the jars on the class path, and finds its generated class.
   static void load() throws Exception {
     ObjectMapper mapper = new ObjectMapper().enable(JsonParser.Feature.ALLOW_COMMENTS);
     Map<String, String> byName = new HashMap<>();
@@ -96,7 +101,7 @@ public class Vectors {
       String type = entry.getValue().get("type").asText();
       boolean data = type.equals("request") || type.equals("response") || type.equals("header");
       String simple = entry.getKey() + (data ? "Data" : "");
-      // Some names occur twice: as generated message and as a class that wraps it.
+      // Some names belong both to a generated message and to a class that wraps it.
       Class<?> found = null;
       for (String candidate : new String[] {"org.apache.kafka.common.message." + simple, byName.get(simple),
               "org.apache.kafka.server.log.remote.metadata.storage.generated." + simple,
@@ -105,7 +110,7 @@ public class Vectors {
           Class<?> c = Class.forName(candidate);
           if (Message.class.isAssignableFrom(c)) found = c;
         } catch (ClassNotFoundException | NullPointerException e) {
-          // not this one
+          // Try the next candidate.
         }
       }
       if (found == null) throw new IllegalStateException("no class for " + entry.getKey());
@@ -113,7 +118,7 @@ public class Vectors {
     }
   }
 
-  // --- messages ---------------------------------------------------------------------------------------------------
+  // --- Messages
 
   static void messages(String name, DataOutputStream out) throws Exception {
     JsonNode spec = specs.get(name);
@@ -121,7 +126,7 @@ public class Vectors {
     for (short version = valid[0]; version <= valid[1]; ++version) {
       for (int round = 0; round < 6; ++round) {
         Message message = (Message) classes.get(name).getConstructor().newInstance();
-        // Round 0: all defaults. A default may be null where the version has no null; that is no message.
+        // Round 0 uses only defaults. It is skipped if a default is null but this version is not nullable.
         if (round > 0) fill(message, spec.get("fields"), spec, version);
         byte[] bytes;
         try {
@@ -152,7 +157,7 @@ public class Vectors {
     return buffer.array();
   }
 
-  // Metadata records in the frame in which they lie in the log.
+  // Writes metadata records with the framing that they have in the metadata log.
   static void framed(String name, DataOutputStream out) throws Exception {
     if (!classes.get(name).getName().startsWith("org.apache.kafka.common.metadata.")) return;
     short[] valid = range(specs.get(name).get("validVersions").asText());
@@ -186,7 +191,7 @@ public class Vectors {
     return field.has("versions") ? field.get("versions") : field.get("taggedVersions");
   }
 
-  // The fields of a struct: its own, or those of the common struct that it names.
+  // Returns the fields of a struct, which are either declared inline or in the common struct that it names.
   static JsonNode fieldsOf(JsonNode field, JsonNode spec) {
     if (field.has("fields")) return field.get("fields");
     String type = field.get("type").asText().replace("[]", "");
@@ -199,7 +204,7 @@ public class Vectors {
   static void fill(Object object, JsonNode fields, JsonNode spec, short version) throws Exception {
     for (JsonNode field : fields) {
       if (!in(versions(field), version)) continue;
-      if (field.has("tag") && random.nextInt(3) == 0) continue;  // keeps its default
+      if (field.has("tag") && random.nextInt(3) == 0) continue;  // This tagged field keeps its default.
       String name = field.get("name").asText();
       String setter = "set" + name.substring(0, 1).toUpperCase() + name.substring(1);
       Method method = Arrays.stream(object.getClass().getMethods()).filter(m -> m.getName().equals(setter)).findFirst().get();
@@ -256,7 +261,7 @@ public class Vectors {
     return bytes;
   }
 
-  // --- the text that ToString of our side gives -----------------------------------------------------------------------
+  // --- The text that Dohle's ToString() must print
 
   static String snake(String name) {
     return name.replace("KRaft", "Kraft").replaceAll("([a-z0-9])([A-Z])", "$1_$2").replaceAll("([A-Z]+)([A-Z][a-z])", "$1_$2").toLowerCase();
@@ -271,7 +276,7 @@ public class Vectors {
     boolean first = true;
     for (JsonNode field : fields) {
       short[] present = intersect(range(versions(field).asText()), outer);
-      if (present[0] > present[1]) continue;  // only in versions that no longer exist
+      if (present[0] > present[1]) continue;  // The field exists only in removed versions.
       if (!first) out.write(", ".getBytes());
       first = false;
       String name = field.get("name").asText();
@@ -333,7 +338,7 @@ public class Vectors {
     }
   }
 
-  // --- record batches --------------------------------------------------------------------------------------------------
+  // --- Record batches
 
   static Compression compression(int i) {
     switch (i % 5) {
@@ -403,7 +408,7 @@ public class Vectors {
     return text.toString();
   }
 
-  // written.bin: batches of ours, each with the text that describe() must give.
+  // Reads Dohle's batches from written.bin. Each is followed by the text that describe() must return for it.
   static void check(Path directory) throws Exception {
     int count = 0;
     try (DataInputStream in = new DataInputStream(new BufferedInputStream(Files.newInputStream(directory.resolve("written.bin"))))) {

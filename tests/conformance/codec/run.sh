@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# run.sh <kafka_vectors_test> <directory for the vectors> [seed]
+# Usage: run.sh <kafka_vectors_test> <directory for the vectors> [seed]
 #
-# Apache Kafka's classes write random messages and batches; ours read them and write them again; Kafka reads what we wrote.
-# Needs Maven once, and a JDK.
+# Apache Kafka's classes write random messages and batches. Dohle decodes and encodes them again, and Apache
+# Kafka then reads Dohle's batches. The script needs a JDK, and its first run needs Maven.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 program=$1 directory=$2 seed=${3:-${DOHLE_SEED:-${DOHLE_FIRST_SEED:-1}}}

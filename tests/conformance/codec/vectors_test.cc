@@ -1,5 +1,5 @@
-// Our codec against what Apache Kafka's own classes wrote (Vectors.java), both ways. run.sh makes the vectors
-// and starts this with DOHLE_VECTORS naming their directory.
+// Tests Dohle's codec against the vectors that Apache Kafka's classes wrote (Vectors.java). run.sh generates
+// the vectors and passes their directory to this program in DOHLE_VECTORS.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -124,7 +124,7 @@ TEST(VectorsTest, ApisAndHeaderVersions) {
   }
 }
 
-// As Vectors.java describes bytes: their number and Java's Arrays.hashCode.
+// Returns the length and Java's Arrays.hashCode() of the bytes, in the format of Vectors.java.
 std::string Hash(std::optional<std::string_view> bytes) {
   if (!bytes.has_value()) return "null";
   uint32_t hash = 1;
@@ -174,7 +174,7 @@ void Put(std::ofstream& out, std::string_view bytes) {
   out.write(bytes.data(), static_cast<std::streamsize>(bytes.size()));
 }
 
-// Reads Kafka's batches, and writes them anew with our builder for Vectors.java to check.
+// Decodes Kafka's batches, and encodes them again with RecordBatchBuilder for Vectors.java to check.
 TEST(VectorsTest, RecordBatches) {
   const std::string file = ReadFile("batches.bin");
   std::ofstream written(Directory() + "/written.bin", std::ios::binary);

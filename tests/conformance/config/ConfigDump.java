@@ -11,7 +11,7 @@ import org.apache.kafka.server.config.ServerTopicConfigSynonyms;
 import org.apache.kafka.server.metrics.ClientMetricsConfigs;
 import org.apache.kafka.storage.internals.log.LogConfig;
 
-/** Prints what Apache Kafka knows of its configuration keys, in the form of config_dump.cc. */
+/** Prints the definitions of Apache Kafka's configuration keys, in the same format as config_dump.cc. */
 public class ConfigDump {
   private static Object field(Object object, String name) throws Exception {
     Field field = object.getClass().getDeclaredField(name);
@@ -60,7 +60,7 @@ public class ConfigDump {
   public static void main(String[] args) throws Exception {
     Map<String, String> modes = DynamicBrokerConfig.dynamicConfigUpdateModes();
     dump("BROKER", kafka.server.KafkaConfig.configDef(), modes, false);
-    // Keys that only exist dynamically: hidden unless they are set, as internal ones are.
+    // These keys can only be set dynamically. Like internal keys, they are hidden unless they are set.
     ConfigDef throttles = QuotaConfig.brokerQuotaConfigs();
     Map<String, String> clusterWide = new TreeMap<>();
     for (String name : throttles.names()) clusterWide.put(name, "cluster-wide");

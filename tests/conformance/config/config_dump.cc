@@ -1,4 +1,4 @@
-// Prints Dohle's configuration tables, one key a line, in the form of ConfigDump.java.
+// Prints Dohle's configuration keys, one per line, in the same format as ConfigDump.java.
 #include <fmt/format.h>
 
 #include "broker/server/config/config_def.h"

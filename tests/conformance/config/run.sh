@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Compares our configuration keys with those of Apache Kafka: names, types, defaults, importance, validators, how they
-# may be changed, synonyms. Usage: run.sh <config_dump>. Needs Maven once.
+# Compares Dohle's configuration keys with those of Apache Kafka: their names, types, defaults, importance,
+# validators, update modes and synonyms. Usage: run.sh <config_dump>. The first run needs Maven.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 class_path=$("$here/../../support/kafka_jars.sh")

@@ -24,7 +24,7 @@ from harness.scenario import check, equal, eventually
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 TOPIC, GROUP = "dashboards", "dashboards.group"
-# What a cluster's service discovery puts on every series.
+# The labels that service discovery would add to every series.
 PLACE = {"namespace": "kafka", "strimzi_io_cluster": "one", "strimzi_io_name": "one-kafka", "kubernetes_pod_name": "one-0"}
 
 
@@ -33,7 +33,7 @@ def lines_of(name):
 
 
 class Load:
-    """Records, a group that has read some of them, and one member of another that reads along."""
+    """Produces records, lets one group read some of them, and keeps a member of another group running."""
 
     def __init__(self, bootstrap):
         self._kcat = [packages.command("kcat", "kcat"), "-b", bootstrap]
@@ -43,7 +43,7 @@ class Load:
                                         stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
 
     def produce(self, count):
-        """A request a record."""
+        """Produces `count` records, each in its own request."""
         run([*self._kcat, "-P", "-t", TOPIC, "-X", "batch.num.messages=1", "-X", "acks=all"], stdin="".join(f"value {i}\n" for i in range(count)))
 
     def close(self):
@@ -60,7 +60,7 @@ def broker(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def prometheus(broker, tmp_path_factory):
-    """A Prometheus that has scraped the broker before and after some traffic."""
+    """Yields a Prometheus that has scraped the broker before and after some traffic."""
     logged = re.compile(r"metrics and health on http://(localhost:\d+)/metrics")
     address = eventually(lambda: logged.findall(broker.log_path.read_text()), "the broker logs the address of its metrics")[-1]
     with (contextlib.closing(Load(broker.bootstrap)) as load,
@@ -74,7 +74,7 @@ def prometheus(broker, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def page(prometheus):
-    """The broker's metrics page after the traffic."""
+    """Returns the broker's metrics page after the traffic."""
     with urllib.request.urlopen(f"http://{prometheus.targets[0].address}/metrics", timeout=60) as response:
         return response.read().decode()
 
@@ -84,7 +84,7 @@ def await_live_member(prometheus):
 
 
 def documented_families(heading):
-    """{name: (type, labels)} of the table below a heading of docs/metrics.md."""
+    """Returns {name: (type, labels)} for the table below a heading of docs/metrics.md."""
     section = (ROOT / "docs/metrics.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     rows = re.findall(r"^\| `(\w+)` \| (\w+) \| ([\w, ]*) \| .+ \|$", section, re.MULTILINE)
     check(len(rows) == len({row[0] for row in rows}), "a metric is documented twice")
@@ -92,7 +92,11 @@ def documented_families(heading):
 
 
 def shown_families(text, documented):
-    """The same of a scrape; what belongs to a family of quantiles is counted to it. Labels are all that a series of it has."""
+    """Returns {name: (type, labels)} for a metrics page.
+
+    The _count and _sum series belong to their family of quantiles. The labels are the union over a family's
+    series.
+    """
     shown, labels = {}, {}
     for name, kind in re.findall(r"^# TYPE (\w+) (\w+)$", text, re.MULTILINE):
         base = re.sub(r"_(count|sum)$", "", name)
@@ -106,7 +110,9 @@ def shown_families(text, documented):
     return {name: (kind, frozenset(labels[name] - own.get(kind, set()))) for name, kind in shown.items()}
 
 
-# Here these families have no series: the broker follows nobody (snapshot_text_test holds their labels), and nothing is rolled (tests/local does that).
+# These families have no series in these tests, because the broker has no follower replicas and no rolling
+# restart runs. snapshot_text_test checks the labels of the fetcher metrics, and tests/local checks the
+# canary.
 WITHOUT_SERIES = {"kafka_server_fetcherlagmetrics_consumerlag", "kafka_server_fetcherstats_bytes_total", "kafka_server_fetcherstats_requests_total",
                   "dohle_cluster_canary_seconds"}
 
@@ -130,7 +136,7 @@ def test_documented(page):
     wrong = differences(page, described)
     known = set(re.findall(r'^\{"(\w+)"', (ROOT / "broker/server/metrics/catalogue.inc").read_text(), re.MULTILINE))
     wrong += [f"{name} is in the catalogue or in docs/metrics.md, but not in both" for name in sorted(known ^ described.keys())]
-    check(len(described) > 100, f"only {len(described)} families")
+    check(len(described) > 100, f"only {len(described)} families are documented")
     check(not wrong, "\n".join(wrong))
 
 
@@ -145,7 +151,9 @@ def has_data(prometheus, expression, positive=False):
 
 
 def expression_of(name, labels):
-    """As a panel asks: in one cluster's namespace, grouped by the labels; counters by their growth."""
+    """Returns a typical panel query, which selects one cluster, groups by `labels` and applies rate() to
+    counters.
+    """
     selector = ", ".join(['namespace="kafka"', 'strimzi_io_cluster="one"', *(f'{label}!=""' for label in labels)])
     series = f"{name}{{{selector}}}"
     if name.endswith("_total"):
@@ -159,7 +167,7 @@ def test_metrics(prometheus):
     for line in lines_of("metrics.txt"):
         name, *labels = line.split()
         if labels[:1] == ["-"]:
-            equal([], prometheus.query(name), f"{name}, which isn't ours to serve")
+            equal([], prometheus.query(name), f"the series of {name}, which the broker must not serve")
         elif not has_data(prometheus, expression_of(name, labels)):
             silent.append(expression_of(name, labels))
     check(not silent, "no data for\n" + "\n".join(silent))
@@ -171,7 +179,7 @@ def test_queries(prometheus):
     check(not silent, "no data, or nothing above 0, for\n" + "\n".join(silent))
 
 
-# --- the operator, and what dashboards/ holds
+# --- The operator, and the files in dashboards/
 
 CLUSTER = "shown"
 OPERATOR_TOPIC = """---
@@ -195,15 +203,15 @@ spec:
   listeners:
     - {{name: internal, port: {port}, type: internal}}
 """
-# What Grafana puts in place of variables: "All", and one of each.
+# The values that Grafana substitutes for the variables, when the user selects "All" or one item of each.
 CHOICES = {"all": ".*", "one": {"namespace": "default", "cluster": CLUSTER, "broker": "0", "topic": TOPIC, "group": GROUP}}
 RATE_INTERVAL = "30s"
-# Of the kubelet, which isn't here.
+# The kubelet provides these metrics, and this test has no kubelet.
 FOREIGN = ("kubelet_",)
 
 
 def manifests(port, partitions):
-    """The last Topic's Cluster isn't there: it is not Ready."""
+    """Returns the manifests. The last Topic refers to a missing Cluster, so that it is never Ready."""
     return (OPERATOR_CLUSTER.format(port=port) + OPERATOR_TOPIC.format(name=TOPIC, cluster=CLUSTER, partitions=partitions)
             + OPERATOR_TOPIC.format(name="lost", cluster="nowhere", partitions=1))
 
@@ -222,7 +230,9 @@ def operator(port, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def operator_prometheus(operator, port, tmp_path_factory):
-    """A Prometheus with our rules that has scraped the operator and its broker before and after some traffic."""
+    """Yields a Prometheus with Dohle's rules that has scraped the operator and its broker during some
+    traffic.
+    """
     broker = operator.find("Pod", f"{CLUSTER}-broker-0")["status"]["podIP"]
     targets = [Target(operator.address, honor_labels=True),
                Target(f"{broker}:9404", {"namespace": "default", "dohle_cluster": CLUSTER, "dohle_broker": "0"})]
@@ -233,7 +243,8 @@ def operator_prometheus(operator, port, tmp_path_factory):
         operator.write(manifests(port, 3))  # This makes the operator reconcile between two scrapes.
         load.produce(30)
         operator.until("Topic", TOPIC, lambda topic: topic["status"].get("partitions") == 3)
-        eventually(lambda: has_data(started, f'dohle_topic_largest_lag_seconds{{topic="{TOPIC}"}}', True), "the operator sees lag")
+        eventually(lambda: has_data(started, f'dohle_topic_largest_lag_seconds{{topic="{TOPIC}"}}', True),
+                   "the operator publishes a lag")
         await_live_member(started)
         load.produce(30)
         started.await_scrapes(2)
@@ -241,11 +252,11 @@ def operator_prometheus(operator, port, tmp_path_factory):
 
 
 def chosen(text, choice):
-    """A query as Grafana sends it."""
+    """Substitutes the variables in a query, as Grafana does."""
     text = text.replace("$__rate_interval", RATE_INTERVAL)
     for name in CHOICES["one"]:
         text = text.replace(f"${name}", choice if isinstance(choice, str) else choice[name])
-    check("$" not in text, f"a variable that isn't known: {text}")
+    check("$" not in text, f"the query contains an unknown variable: {text}")
     return text
 
 
@@ -253,7 +264,7 @@ def test_boards(operator_prometheus):
     """Every query and variable of dashboards/*.json has data, both for all clusters and for one."""
     prometheus = operator_prometheus
     paths = sorted((ROOT / "dashboards").glob("*.json"))
-    check(len(paths) >= 5, f"only {len(paths)} dashboards")
+    check(len(paths) >= 5, f"only {len(paths)} dashboards were found")
     silent = []
     for path in paths:
         dashboard = json.loads(path.read_text())
@@ -265,16 +276,18 @@ def test_boards(operator_prometheus):
                 if variable["type"] == "query":
                     series, label = re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]).groups()
                     found = {row[label] for row in prometheus.get("series", **{"match[]": chosen(series, choice)}) if label in row}
-                    check(CHOICES["one"][variable["name"]] in found, f"{path.stem}: ${variable['name']} finds {found}")
+                    check(CHOICES["one"][variable["name"]] in found,
+                          f"the variable ${variable['name']} of {path.stem} lacks the expected value and offers {found}")
     check(not silent, "no data for\n" + "\n".join(silent))
 
 
 def test_alerts(operator_prometheus):
-    """Prometheus evaluates every rule, the recording rules have data, and the alerts use only metrics that exist."""
+    """Every rule is evaluated, the recording rules have data, and the alerts use only metrics that exist."""
     prometheus = operator_prometheus
     eventually(lambda: all(rule["health"] != "unknown" for group in prometheus.get("rules")["groups"] for rule in group["rules"]), "all rules are evaluated")
     rules = [rule for group in prometheus.get("rules")["groups"] for rule in group["rules"]]
-    check({rule["type"] for rule in rules} == {"alerting", "recording"}, "rules of both kinds")
+    check({rule["type"] for rule in rules} == {"alerting", "recording"},
+          "Prometheus has not loaded both alerting and recording rules")
     wrong = [f"{rule['name']}: {rule['lastError']}" for rule in rules if rule["health"] != "ok"]
     for rule in rules:
         if rule["type"] == "recording" and not has_data(prometheus, rule["query"]):
@@ -283,21 +296,21 @@ def test_alerts(operator_prometheus):
         prometheus.query(rule["query"])
         wrong += [f"{rule['name']} asks for {name}, which isn't there" for name in names
                   if not name.startswith(FOREIGN) and not has_data(prometheus, name)]
-        check(names, f"{rule['name']} asks for nothing: {rule['query']}")
+        check(names, f"no metric name was found in the query of {rule['name']}: {rule['query']}")
     check(not wrong, "\n".join(wrong))
 
 
 def test_rules():
     """promtool accepts the files in dashboards/rules, and their tests pass."""
     files = sorted((ROOT / "dashboards/rules").glob("*.yaml"))
-    check(len(files) >= 4, f"only {files}")
+    check(len(files) >= 4, f"some rule files are missing from {files}")
     for path in files:
         (promtool.test_rules if path.name.endswith("_test.yaml") else promtool.check_rules)(path)
-    # No alert without a test that sees it fire.
+    # Every alert must have a test in which it fires.
     tests = (ROOT / "dashboards/rules/alerts_test.yaml").read_text()
     named = re.findall(r"- alert: (\w+)", (ROOT / "dashboards/rules/alerts.yaml").read_text())
     fired = re.findall(r"""labels: 'ALERTS\{alertname="(\w+)", alertstate="firing",""", tests)
-    equal(sorted(named), sorted(set(fired)), "alerts that a test sees fire")
+    equal(sorted(named), sorted(set(fired)), "the alerts that fire in a test")
 
 
 @pytest.mark.usefixtures("operator_prometheus")
@@ -319,5 +332,6 @@ def test_operator_without_partitions(tmp_path):
     with LocalOperator(tmp_path / "manifests", OPERATOR_TOPIC.format(name="lost", cluster="nowhere", partitions=1), "--partition-metrics=false") as operator:
         operator.until("Topic", "lost", lambda topic: topic.get("status", {}).get("conditions"))
         text = operator.get("/metrics")
-    check("dohle_topic_largest_lag_records" in text and "dohle_topic_condition" in text, "the other families stay")
-    check("kafka_consumergroup_" not in text, "a family of partitions is shown")
+    check("dohle_topic_largest_lag_records" in text and "dohle_topic_condition" in text,
+          "the option also removed the dohle_topic_* families")
+    check("kafka_consumergroup_" not in text, "the page still has a kafka_consumergroup_* family")

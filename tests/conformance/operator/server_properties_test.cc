@@ -1,5 +1,5 @@
-// What the operator writes for its brokers is what a broker reads: server.properties and the Pod's arguments
-// through the broker's own loading of its configuration.
+// Tests that a broker understands the configuration that the operator generates. The tests pass
+// server.properties and the Pod's arguments through the broker's own configuration loader.
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -20,7 +20,7 @@ using nlohmann::json;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-// As the kubelet does.
+// Expands the $(VARIABLE) references in a container argument, as the kubelet does.
 std::string Expanded(std::string text) {
   const std::pair<std::string, std::string> variables[] = {{"$(BROKER_ID)", "0"},
                                                            {"$(POD_NAME)", "demo-broker-0"},
@@ -64,7 +64,7 @@ std::vector<std::string> Texts(const std::vector<server::ListenerConfig>& listen
   return texts;
 }
 
-TEST(ServerPropertiesTest, ABrokerReadsWhatTheOperatorWrites) {
+TEST(ServerPropertiesTest, BrokerLoadsGeneratedConfiguration) {
   const char* spec = R"({"listeners":[{"name":"internal"},{"name":"outside","port":9094,"type":"nodePort"}],
                          "storage":{"volumes":[{"name":"a"},{"name":"b"}]},
                          "config":{"num.partitions":3,"auto.create.topics.enable":false,"log.retention.hours":"24"}})";
@@ -87,7 +87,7 @@ TEST(ServerPropertiesTest, ABrokerReadsWhatTheOperatorWrites) {
   EXPECT_EQ(config.dohle.metrics_port, 9404);
 }
 
-TEST(ServerPropertiesTest, WithoutKubernetesABrokerKeepsToItsAddress) {
+TEST(ServerPropertiesTest, BrokerBindsToPodIpWithoutKubernetes) {
   const auto loaded = Load("{}", resources::Addressing::kPodIp);
   ASSERT_TRUE(loaded.ok()) << loaded.status();
   EXPECT_THAT(loaded->warnings, IsEmpty());
@@ -118,7 +118,7 @@ TEST(ServerPropertiesTest, SeveralBrokersHaveOneQuorum) {
   }
 }
 
-TEST(ServerPropertiesTest, AnyTextReadsBackAsItWas) {
+TEST(ServerPropertiesTest, EscapedKeysAndValuesRoundTrip) {
   for (const char* text :
        {"", " ", "a b", "a=b:c#d!e", "\\", "\\u0041", "line\nline\r\n\ttab\f", " x ", "ä€", "#", "a\\\nb"}) {
     const auto value = server::ParseProperties(resources::PropertiesLine("key", text));
@@ -131,7 +131,7 @@ TEST(ServerPropertiesTest, AnyTextReadsBackAsItWas) {
   }
 }
 
-TEST(ServerPropertiesTest, WhatTheOperatorOwnsAreKeysThatThereAre) {
+TEST(ServerPropertiesTest, OperatorOwnedKeysAreKnownBrokerKeys) {
   for (const api::OwnedConfig& owned : api::OwnedBrokerConfig()) {
     for (const std::string_view key : owned.keys) EXPECT_NE(server::FindBrokerKey(key), nullptr) << key;
   }

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Holds lib/kafka/schema against the message definitions in the jars of Apache Kafka, field by field.
+"""Compares lib/kafka/schema with the message definitions in Apache Kafka's jars, field by field.
 
-    compare_schemas.py <directory of the jars> <directory of the schemas>
+  compare_schemas.py <directory of the jars> <directory of the schemas>
 
-Reads both with parsers of its own (nothing is shared with kafka_generator) and compares what they mean: every message,
-field, type, version range, nullability, tag, default, map key, ignorability, entity type and listener. Prints every
-difference; exits with 1 if there is one.
+The script has its own parsers for both formats and shares no code with kafka_generator. It compares every
+message, field, type, version range, nullability, tag, default, map key, ignorability, entity type and
+listener. It prints every difference, and exits with 1 if there are any.
 """
 import json
 import pathlib
@@ -14,7 +14,7 @@ import sys
 import zipfile
 
 LAST = 32767
-JARS = {  # jar -> how the kinds of its messages are called in our schemas
+JARS = {  # For each jar, maps Kafka's message types to their names in Dohle's schemas.
     "kafka-clients": {},
     "kafka-metadata": {"metadata": "metadata_record"},
     "kafka-raft": {},
@@ -34,7 +34,7 @@ def snake_case(name):
 
 
 def parse_range(text, outer):
-    """The versions that `text` names and `outer` has, as (min, max); None if there are none."""
+    """Returns the intersection of the range `text` with `outer` as (min, max), or None if it is empty."""
     if text is None:
         return outer
     if text == "none" or outer is None:
@@ -54,7 +54,7 @@ class Message:
         self.name = name
         self.where = where
         self.head = {"kind": kind, "key": key, "name": name}
-        self.fields = {}  # path -> facts, in order
+        self.fields = {}  # Maps the path of each field to its attributes, in declaration order.
 
     def add(self, path, **facts):
         if path in self.fields:
@@ -62,17 +62,18 @@ class Message:
         self.fields[path] = facts
 
 
-# --- Apache Kafka's side -----------------------------------------------------------------------------------------
+# --- Apache Kafka's definitions
 
 def without_comments(text):
-    """JSON with // comments, as Kafka writes it; a // within a string stays."""
+    """Removes the // comments from Kafka's JSON, but keeps a // inside a string."""
     return re.sub(r'("(?:\\.|[^"\\])*")|//[^\n]*', lambda match: match.group(1) or "", text)
 
 
 def kafka_default(field):
     kind = field["type"]
     default = field.get("default")
-    if default is None:  # the literal null is no default to Kafka's generator; only the string "null" is null
+    # For Kafka's generator, a JSON null means that there is no default. Only the string "null" means null.
+    if default is None:
         return ZERO.get(kind, "")
     if default == "null":
         return "null"
@@ -88,7 +89,7 @@ def kafka_default(field):
 def add_kafka_fields(message, prefix, fields, outer):
     for field in fields:
         versions = parse_range(field.get("versions") or field.get("taggedVersions"), outer)
-        if versions is None:  # only in versions that no longer exist
+        if versions is None:  # The field exists only in removed versions.
             continue
         path = prefix + snake_case(field["name"])
         message.add(
@@ -137,7 +138,7 @@ def kafka_message(spec, kinds, where):
     return message
 
 
-# --- our side ----------------------------------------------------------------------------------------------------
+# --- Dohle's schemas
 
 def read_ours(schema_directory):
     messages = {}
@@ -165,7 +166,7 @@ def parse_schema(path):
     message.head["listeners"] = []
     if lines and lines[0].startswith("listeners "):
         message.head["listeners"] = sorted(lines.pop(0).split()[1:])
-    scopes = [("", valid)]  # by depth: the path that a field there hangs on, and the versions around it
+    scopes = [("", valid)]  # For each depth, the path prefix and the versions of the enclosing struct.
     for line in lines:
         depth = (len(line) - len(line.lstrip(" "))) // 2
         words = line.split()

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compares our schemas with those in the jars of Apache Kafka. Needs Maven once.
+# Compares Dohle's schemas with those in Apache Kafka's jars. The first run needs Maven.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 jars=$("$root/tests/support/kafka_jars.sh" --dir)

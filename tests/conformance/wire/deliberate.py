@@ -1,14 +1,15 @@
-"""Where the broker answers otherwise than Apache Kafka on purpose. Everything that isn't said here must be the same.
+"""Lists the intentional differences between Dohle's responses and Apache Kafka's. All others must be equal.
 
-`expected()` makes of Apache's transcript what the broker is held to: strict too, only other. `SKIPPED` scenarios rest on answers that the broker
-doesn't give; they are counted as skipped.
+expected() applies these differences to Apache Kafka's transcript, and the result is compared exactly. The
+scenarios in SKIPPED depend on features that Dohle does not have.
 """
 
 import re
 
 from harness.unserved import MODERN_GROUPS, NOT_ANNOUNCED, SHARE, STREAMS, TRANSACTIONS
 
-# Features that Apache's format finalizes and ours leaves at 0, so that clients don't ask for what they would turn on.
+# Apache Kafka's storage tool finalizes these features. Dohle leaves them at level 0, so that clients do not
+# try to use them.
 NOT_FINALIZED = {
     "group.version": MODERN_GROUPS,
     "share.version": SHARE,
@@ -24,7 +25,7 @@ SKIPPED = {
 # The harness sets this key only for Dohle. DescribeConfigs must not return any other key that Apache Kafka lacks.
 OWN_CONFIGS = ("metrics.port",)
 
-# (scenario, how the request begins): (what is found in Apache's answer, what stands there instead, why)
+# Maps (scenario, prefix of the request) to (pattern in Apache Kafka's response, replacement, reason).
 ANSWERS = {
     ("metadata_auto_creation", 'Metadata 9 {"topics": [{"name": "metadata.made"}], "allowAutoTopicCreation": true}'): (
         r'"errorCode": 3, "name": "metadata.made", "isInternal": false, "partitions": \[\]',
@@ -43,7 +44,7 @@ _RANGE = re.compile(r'\{"apiKey": (\d+), "minVersion": \d+, "maxVersion": \d+\}(
 
 
 def _announced(line):
-    """An answer of ApiVersions without what isn't served."""
+    """Removes the APIs and features that Dohle does not support from an ApiVersions response."""
     ranges = {match[1] for match in _RANGE.finditer(line)}
     assert len(ranges) < 2 or _KEYS <= ranges, f"Apache doesn't announce {sorted(_KEYS - ranges)} either"
     line = _RANGE.sub(lambda match: "" if match[1] in _KEYS else match[0], line)
@@ -52,7 +53,7 @@ def _announced(line):
 
 
 def expected(scenario, lines):
-    """What the broker must answer, made of Apache's transcript."""
+    """Returns the transcript that Dohle must produce, given the lines of Apache Kafka's transcript."""
     result = []
     request = ""
     for line in lines:
@@ -72,7 +73,7 @@ def expected(scenario, lines):
 
 
 def comparable(scenario, lines):
-    """The broker's own transcript without what Apache can't have; every such thing must be there."""
+    """Returns Dohle's transcript without the lines for OWN_CONFIGS, after asserting that they are present."""
     if scenario != "describe_all_broker_configs":
         return lines
     own = [f"{{'name': '{name}'," for name in OWN_CONFIGS]

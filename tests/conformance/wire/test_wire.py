@@ -1,4 +1,4 @@
-"""Sends the requests of each scenario and compares the responses with the transcript of Apache Kafka in expected/."""
+"""Runs each scenario and compares the responses with Apache Kafka's transcript in expected/."""
 
 import contextlib
 import difflib
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.quick
 
 @pytest.fixture(scope="module")
 def record(pytestconfig, broker_kind):
-    """Whether the transcripts are recorded instead of compared."""
+    """Returns whether the transcripts are recorded instead of compared."""
     recording = pytestconfig.getoption("record_transcripts")
     if recording and broker_kind != "apache":
         pytest.exit("--record-transcripts requires --broker apache, because only Apache Kafka defines the expected responses.",

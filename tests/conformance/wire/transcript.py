@@ -1,4 +1,4 @@
-"""Asks a broker and writes down what was asked and what came, with everything masked that differs from run to run."""
+"""Sends requests to a broker and records the exchange as text, masking the values that differ between runs."""
 
 import json
 import re
@@ -10,7 +10,7 @@ from harness.process import PATIENCE
 
 _TIMEOUT_S = 60 * PATIENCE  # No scenario expects silence, so this timeout only detects a hang.
 
-# Numbers that depend on the moment or on the order of the scenarios.
+# These numbers depend on the time or on the order of the scenarios.
 _HIDDEN_NUMBERS = {"port": "<port>", "throttleTimeMs": "<ms>", "finalizedFeaturesEpoch": "<epoch>", "logAppendTimeMs": "<time>",
                    "brokerEpoch": "<epoch>", "highWatermarkTime": "<time>", "totalBytes": "<bytes>", "usableBytes": "<bytes>",
                    "lastFetchTimestamp": "<time>", "lastCaughtUpTimestamp": "<time>", "sessionId": "<session>"}
@@ -18,7 +18,8 @@ _NAMED = {"topicId": "topic id", "memberId": "member", "leader": "member", "prod
           "replicaDirectoryId": "directory", "voterDirectoryId": "directory"}
 
 
-# When the clients' records were made: their bytes, checksums too, are then the same in every run (the broker keeps them for ever).
+# The timestamp of all produced records. A fixed value makes their bytes and checksums the same in every run.
+# Retention is disabled, so the broker keeps such old records.
 RECORD_TIME = 1_700_000_000_000
 
 
@@ -29,7 +30,7 @@ class Transcript:
         self._port = broker.port
         self._log_directory = str(broker.data)
         self._connection = None
-        self._names = {}  # kind -> {value: the name it got at its first appearance}
+        self._names = {}  # For each kind of id, maps a value to the placeholder that it got when it first appeared.
         self._correlation_id = 0
         self.now = RECORD_TIME
         self._clock = int(time.time() * 1000)
@@ -46,9 +47,10 @@ class Transcript:
         return self.protocol.versions(api)
 
     def ask(self, api, version, hide=(), quiet=False, body=None, client_id="wire", **fields):
-        """Sends a request on the connection that the scenario has, writes both down, returns the decoded answer (None: closed).
+        """Sends a request, records it with its response, and returns the decoded response.
 
-        hide: names of fields of the answer that this scenario can't compare; quiet: only ask.
+        Returns None if the connection is closed or the response is malformed. `hide` names the response
+        fields that the scenario cannot compare. With `quiet`, a normal exchange is not recorded.
         """
         body = {**(body or {}), **fields}
         self._correlation_id += 1
@@ -75,7 +77,7 @@ class Transcript:
         return value
 
     def exchange(self, data, frame=True):
-        """Sends bytes, returns the answer's bytes; None when the broker closes the connection or says nothing for long."""
+        """Sends bytes and returns the response's bytes, or None if the broker disconnects or times out."""
         if self._connection is None:
             self._connection = wire.Connection(self._port, _TIMEOUT_S)
         try:
@@ -94,7 +96,7 @@ class Transcript:
         return answer
 
     def send_only(self, api, version, **fields):
-        """For requests that have no answer (acks=0)."""
+        """Sends and records a request that has no response, such as Produce with acks=0."""
         self._correlation_id += 1
         if self._connection is None:
             self._connection = wire.Connection(self._port, _TIMEOUT_S)
@@ -102,14 +104,18 @@ class Transcript:
         self.lines.append(f"> {api} {version} {self._text(fields, ())} (no answer)")
 
     def raw(self, what, data, frame=True):
-        """Bytes that are no proper request; writes down what they are and the bytes that come."""
+        """Sends bytes that are not a valid request. Records the description `what` and the response's bytes."""
         self.lines.append(f"> {what}")
         answer = self.exchange(data, frame)
         port = struct.pack(">i", self._port).hex()
         self.lines.append("< closed" if answer is None else f"< {answer.hex().replace(port, '<port>')}")
 
     def settle(self, api, version, done, **fields):
-        """Asks until done(answer): for what takes effect a moment after its answer. Nothing is written down."""
+        """Repeats a request until done(response) is true, and returns that response, without recording it.
+
+        This waits for changes that take effect after their own response. A timeout is recorded and returns
+        None.
+        """
         end = time.monotonic() + _TIMEOUT_S
         while time.monotonic() < end:
             answer = self.ask(api, version, quiet=True, **fields)
@@ -126,7 +132,7 @@ class Transcript:
             self.settle("OffsetFetch", 7, lambda a: a["errorCode"] == 0, groupId=group, topics=None)
 
     def topic(self, name, partitions=1, configs=()):
-        """Makes a topic and waits until its leaders answer; returns its id."""
+        """Creates a topic, waits until its leaders respond, and returns its id."""
         self.ask("CreateTopics", 7, quiet=True, timeoutMs=10000, topics=[
             {"name": name, "numPartitions": partitions, "replicationFactor": 1, "configs": [{"name": k, "value": v} for k, v in configs]}])
         self.settle("ListOffsets", 7, lambda a: all(p["errorCode"] == 0 for t in a["topics"] for p in t["partitions"]), replicaId=-1,
@@ -171,7 +177,7 @@ class Transcript:
         return names.setdefault(value, f"<{kind} {len(names) + 1}>")
 
     def _words(self, text):
-        """Ids and ports inside of messages."""
+        """Masks the ids, ports, times and paths inside a message text."""
         text = text.replace(f":{self._port}", ":<port>")
         for kind in ("member", "topic id"):
             for value, name in self._names.get(kind, {}).items():
@@ -180,6 +186,6 @@ class Transcript:
         return text.replace(self._log_directory, "<log dir>")
 
 
-# Lists whose order means nothing and differs between runs of the same broker.
+# The order of these lists has no meaning, and it differs between runs of the same broker.
 _UNORDERED = {"topics", "partitions", "apiKeys", "supportedFeatures", "finalizedFeatures", "groups", "responses", "configs", "results",
               "configSynonyms", "synonyms", "partitionResponses", "members", "entity"}

@@ -1,6 +1,6 @@
-"""What is asked. Each function gets a Transcript; what it writes down is compared with Apache Kafka's answers."""
+"""Defines the wire scenarios. Each gets a Transcript, whose lines are then compared with Apache Kafka's."""
 
-# In the order in which they run.
+# The scenarios run in the order of these imports.
 from conformance.wire.scenarios import connections, metadata, produce, fetch, groups, topics, transactions, configs, security  # noqa: F401
 from conformance.wire.scenarios.asking import ALL
 

@@ -1,4 +1,4 @@
-"""The list of scenarios, and ids that nothing has."""
+"""Defines the registry of scenarios, and topic ids that belong to no topic."""
 
 ALL = {}  # Maps the name of each scenario to its function.
 ZERO = "0" * 32

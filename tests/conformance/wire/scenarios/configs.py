@@ -1,4 +1,4 @@
-"""Unusual spellings of configuration values, and the keys and synonyms that DescribeConfigs returns for them."""
+"""Tests unusual spellings of config values, and the keys and synonyms that DescribeConfigs returns for them."""
 
 from conformance.wire.scenarios.asking import scenario
 

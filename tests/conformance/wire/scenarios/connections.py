@@ -1,4 +1,4 @@
-"""Connections and the versions of requests."""
+"""Tests ApiVersions, unsupported request versions and malformed frames."""
 
 import struct
 

@@ -1,4 +1,4 @@
-"""Records and offsets are read."""
+"""Tests Fetch, ListOffsets and OffsetForLeaderEpoch."""
 
 from harness import wire
 

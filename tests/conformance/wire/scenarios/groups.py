@@ -1,4 +1,4 @@
-"""Consumer groups of both protocols, and their offsets."""
+"""Tests consumer groups of both protocols, and their committed offsets."""
 
 from conformance.wire.scenarios.asking import UNKNOWN_ID, scenario
 
@@ -39,7 +39,7 @@ def join_group_refusals(t):
 
 @scenario
 def group_life(t):
-    """One member: join, sync, heartbeat, commit, leave, in every version of JoinGroup."""
+    """Lets one member join, sync, send heartbeats, commit and leave, once for every version of JoinGroup."""
     t.await_group_coordinator()
     t.topic("group.topic", 2)
     for version in t.versions("JoinGroup"):

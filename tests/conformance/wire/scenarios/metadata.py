@@ -1,4 +1,4 @@
-"""What there is, and who leads it."""
+"""Tests Metadata, DescribeCluster and DescribeTopicPartitions."""
 
 from conformance.wire.scenarios.asking import UNKNOWN_ID, scenario
 

@@ -1,4 +1,4 @@
-"""Records, good and bad, are written."""
+"""Tests Produce with valid and invalid batches, and InitProducerId."""
 
 import struct
 
@@ -54,7 +54,8 @@ def produce_unknown(t):
 @scenario
 def produce_internal_topic(t):
     t.await_group_coordinator()
-    tombstone = wire.batch([wire.record(0, b"\0\2\0\1x", None)], t.now)  # of the group x, which nobody has
+    # This deletes the group x, which does not exist.
+    tombstone = wire.batch([wire.record(0, b"\0\2\0\1x", None)], t.now)
     for acks in (1, -1):
         produce(t, 9, "__consumer_offsets", ZERO, tombstone, acks)
     produce(t, 9, "__consumer_offsets", ZERO, tombstone, partition=9999)
@@ -103,7 +104,7 @@ def produce_bad_batches(t):
     for name, data in cases.items():
         t.note(name)
         produce(t, 9, "produce.bad", topic_id, data)
-    # Null records are left out: Apache never answers them.
+    # Null records are not tested, because Apache Kafka never responds to them.
     t.ask("ListOffsets", 7, replicaId=-1, topics=[{"name": "produce.bad", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}])
 
 
@@ -141,7 +142,7 @@ def produce_compacted_without_key(t):
 
 
 def producer_id(t):
-    """Apache has no ids at hand at first."""
+    """Returns a new producer id. It retries, because a new Apache Kafka broker has no block of ids yet."""
     answer = t.settle("InitProducerId", 4, lambda a: a["errorCode"] == 0, transactionalId=None, transactionTimeoutMs=60000)
     return answer["producerId"]
 

@@ -1,4 +1,4 @@
-"""ACLs, client quotas, SCRAM credentials and delegation tokens on a PLAINTEXT listener without an authorizer."""
+"""Tests ACLs, quotas, SCRAM credentials and delegation tokens on a PLAINTEXT listener without an authorizer."""
 
 from conformance.wire.scenarios.asking import scenario
 

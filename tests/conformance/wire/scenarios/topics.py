@@ -1,4 +1,4 @@
-"""Topics, their settings, and what administrators ask of a cluster."""
+"""Tests the administrative APIs for topics, configs, log directories, reassignments and features."""
 
 import struct
 
@@ -140,7 +140,7 @@ def describe_broker_configs(t):
 
 @scenario
 def describe_all_broker_configs(t):
-    """Every config of the broker: name, type, source, flags, documentation; the values that this run chose are left out."""
+    """Records the name, type, source and flags of every broker config. Masks the values that differ per run."""
     answer = t.ask("DescribeConfigs", 4, quiet=True, resources=[{"resourceType": 4, "resourceName": "1", "configurationKeys": None}], includeSynonyms=True,
                    includeDocumentation=True)
     chosen = {"listeners", "advertised.listeners", "controller.quorum.bootstrap.servers", "log.dirs", "log.dir"}

@@ -1,4 +1,4 @@
-"""Transactions."""
+"""Tests the transaction APIs."""
 
 from harness import wire
 
@@ -46,7 +46,7 @@ def transactions(t):
 
 @scenario
 def transaction_markers(t):
-    """As a coordinator writes them, or Apache's tool for what hangs."""
+    """Writes transaction markers, as a coordinator or Apache's tool for hanging transactions does."""
     t.topic("tx.marked")
     producer = producer_id(t)
 
@@ -67,6 +67,6 @@ def transaction_markers(t):
 
 @scenario
 def list_transactions(t):
-    """Of a producer that has none."""
+    """Lists the transactions of a producer that has none."""
     for version in t.versions("ListTransactions"):
         t.ask("ListTransactions", version, stateFilters=["PrepareEpochFence", "Sleeping"], producerIdFilters=[123456])
