@@ -10,7 +10,7 @@ ADDRESS = "localhost:9092"
 
 
 class Client:
-    """A Kafka client in the network namespace of `server`, which is a system.Process."""
+    """Runs kcat in the network namespace of `server`, which is a system.Process."""
 
     def __init__(self, server):
         self._server = server

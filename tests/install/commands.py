@@ -34,7 +34,7 @@ def registry_responds(address):
 
 
 class Image:
-    """An image that skopeo has copied from `source`. `config` holds its settings, and `root` its unpacked files."""
+    """Copies an image from `source` with skopeo. `config` holds its settings, and `root` its unpacked files."""
 
     def __init__(self, source, directory):
         self.root = directory / "root"

@@ -1,4 +1,4 @@
-"""The fixtures of the installation tests. README.md describes the suite."""
+"""Defines the fixtures of the installation tests. README.md describes the suite."""
 
 import os
 import pathlib

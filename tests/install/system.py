@@ -1,4 +1,4 @@
-"""Minimal Debian systems, which debootstrap creates and bubblewrap enters."""
+"""Provides minimal Debian systems, which debootstrap creates and bubblewrap enters."""
 
 import contextlib
 import os
@@ -74,14 +74,16 @@ def _copy(source, target):
 
 
 class Process:
-    """A command that runs in a System. `pid` is its process id on the host."""
+    """Represents a command that runs in a System. `pid` is its process id on the host."""
 
     def __init__(self, sandbox, log):
         self._sandbox, self._log = sandbox, log
 
     @property
     def pid(self):
-        """Follows the processes from bubblewrap through its init process to the command."""
+        """Returns the command's process id, by following the children from bubblewrap through its init
+        process.
+        """
         def first_child(pid):
             self.check_running()
             return pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().partition(" ")[0]
@@ -108,10 +110,10 @@ class Process:
 
 
 class System:
-    """A private copy of a minimal system. It reaches the package registries in the same way as the host.
+    """Provides a private copy of a minimal system. It reaches the package registries as the host does.
 
-    Each command gets its own mount and process namespaces, so no mount and no process outlives the command. The output
-    of start() and call() goes to build/install-logs/NAME.log.
+    Each command gets its own mount and process namespaces, so no mount and no process outlives the command.
+    The output of start() and call() goes to build/install-logs/NAME.log.
     """
 
     def __init__(self, release, root, name):
@@ -140,7 +142,7 @@ class System:
                 self.mounts[value] = value
             elif value.startswith("/") and os.path.isfile(value):
                 _copy(pathlib.Path(value), self.path(value))
-        # Without this package, its later installation activates the host's certificates.
+        # If ca-certificates is not installed yet, its later installation activates the host's certificates.
         if self.path("/usr/sbin/update-ca-certificates").exists():
             self.call("update-ca-certificates")
 

@@ -71,7 +71,7 @@ def complete(tree, shell, line):
         # The real compadd works only in an interactive shell.
         script = 'compadd() { print -l -- "${@:2}" }; words=("$@"); CURRENT=$#; . "$0"'
         command = ["zsh", "-f", "-c", script, tree / f"share/zsh/site-functions/_{program}", *words]
-    # The directory has no files, which fish would offer too.
+    # Use an empty directory, because fish would also offer file names.
     (tree / "empty").mkdir(exist_ok=True)
     return {word for word in run(command, cwd=tree / "empty")[1].split() if word.startswith(current)}
 

@@ -26,7 +26,10 @@ def check_address_is_free():
 
 @pytest.mark.story
 class ReadmeCommands:
-    """The steps for one release. Each release has its own class, so that a failure does not skip the other release."""
+    """Holds the steps for one release.
+
+    Each release has a subclass, so that a failure does not skip the other.
+    """
 
     release = None
 
