@@ -1,5 +1,6 @@
-// How long a plan of replica movements takes for 100 brokers and 100,000 partitions, and how much memory: one
-// line of JSON a case. resident_mib is the most that the process had until then, the topology included.
+// Measures the time and memory that a balancing plan needs, by default for 100 brokers and 100,000
+// partitions. Prints one line of JSON for each case. resident_mib is the peak memory of the process so far,
+// which includes the topology.
 //
 //   dohle-balance-bench [PARTITIONS [BROKERS [CASE]]]
 
@@ -19,7 +20,7 @@ namespace dohle::reconcile {
 namespace {
 
 constexpr int kReplicas = 3;
-constexpr int kRacks = 5;  // 100, 90 and 50 brokers stand evenly in them
+constexpr int kRacks = 5;  // 100, 90 and 50 brokers all divide evenly into this many racks.
 constexpr int kPartitionsPerTopic = 100;
 constexpr double kMeanBytes = 1 << 30;
 
@@ -28,7 +29,9 @@ struct Size {
   int brokers = 100;
 };
 
-// Replicas on the first `filled` brokers: one after the other as Kafka does, or anywhere.
+// Returns a topology whose replicas are on the first `filled` brokers. The first replica of a partition is
+// placed round-robin as in Kafka, or at random if `anywhere` is set. `skewed` makes the sizes and the traffic
+// vary widely.
 Topology Make(const Size& size, int filled, bool anywhere, bool skewed) {
   std::mt19937_64 random(1);
   Topology topology;

@@ -26,9 +26,11 @@ namespace dohle::bench {
 namespace {
 
 constexpr size_t kBufferBytes = size_t{2} << 20;
-constexpr int64_t kFileBytes = int64_t{512} << 20;  // then it starts again, as a log with retention would
-// Kafka's default of socket.send.buffer.bytes. Measured: sendfile of 1 MiB costs half as much as with the
-// kernel's growing buffer, since what is sent is read while it is still in the processor's cache.
+// At this size a file is truncated, which imitates retention.
+constexpr int64_t kFileBytes = int64_t{512} << 20;
+// Kafka's default for socket.send.buffer.bytes. In measurements, a sendfile of 1 MiB cost half as much as
+// with the kernel's auto-tuned buffer, because the receiver reads the data while it is still in the
+// processor's cache.
 constexpr int kSendBufferBytes = 102'400;
 constexpr size_t kFetchFileBytes = size_t{256} << 20;
 
@@ -37,10 +39,10 @@ struct Client {
   size_t received = 0;
   int file = -1;
   int64_t file_end = 0;
-  std::string header;  // of a Fetch answer, what is unsent
-  off_t slice_at = 0;  // what is unsent of its records
+  std::string header;  // The unsent part of a Fetch response's header.
+  off_t slice_at = 0;  // The file position of the unsent records.
   size_t slice_left = 0;
-  bool answering = false;  // a Fetch
+  bool answering = false;  // Whether a Fetch response is in progress.
 };
 
 class Server {
@@ -55,7 +57,7 @@ class Server {
   }
 
   [[noreturn]] void Run() {
-    signal(SIGPIPE, SIG_IGN);  // sendfile has no MSG_NOSIGNAL
+    signal(SIGPIPE, SIG_IGN);  // sendfile() has no equivalent of MSG_NOSIGNAL.
     Listen();
     while (true) {
       epoll_event events[256];
@@ -112,7 +114,7 @@ class Server {
     Watch(fd);
   }
 
-  // False when the connection is over.
+  // Serves requests until the socket would block. Returns false if the connection has ended.
   bool Serve(int fd, Client& c) {
     while (true) {
       if (!SendRest(fd, c)) return errno == EAGAIN;
@@ -124,7 +126,7 @@ class Server {
     }
   }
 
-  // False when there was no whole request.
+  // Handles the next buffered request. Returns false if no complete request has arrived.
   bool TakeFrame(int fd, Client& c) {
     if (c.received < 4) return false;
     const size_t size = 4 + static_cast<size_t>(Reader({c.in.get(), 4}).I32());
@@ -227,7 +229,8 @@ class Server {
     c.answering = true;
   }
 
-  // What is unsent of a Fetch answer. False, with errno set, when the socket took no more.
+  // Sends the rest of a Fetch response. Returns false, with errno set, if the socket did not accept all of
+  // it.
   bool SendRest(int fd, Client& c) {
     if (!c.answering) return true;
     while (!c.header.empty()) {
@@ -245,7 +248,7 @@ class Server {
     return true;
   }
 
-  // Three sets of no tagged fields: the partition's, the topic's, the answer's.
+  // The three empty sets of tagged fields that end the partition, the topic and the response.
   static constexpr std::string_view kTail{"\0\0\0", 3};
 
   std::string directory_;

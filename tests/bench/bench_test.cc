@@ -1,4 +1,4 @@
-// The parts of the load generator that a wrong figure could come from.
+// Tests the parts of the load generator that could distort a measurement.
 #include <gtest/gtest.h>
 
 #include <random>
@@ -11,7 +11,7 @@
 namespace dohle::bench {
 namespace {
 
-TEST(Histogram, PercentilesAreRightToTheirPrecision) {
+TEST(Histogram, PercentilesAreWithinBucketPrecision) {
   Histogram histogram;
   for (uint64_t v = 1; v <= 100'000; ++v) histogram.Record(v * 1000);
   for (const double fraction : {0.5, 0.99, 0.999}) {
@@ -20,7 +20,7 @@ TEST(Histogram, PercentilesAreRightToTheirPrecision) {
   EXPECT_EQ(histogram.total(), 100'000U);
 }
 
-TEST(Histogram, OneSlowAnswerIsSeenAtTheTopOnly) {
+TEST(Histogram, OneOutlierAffectsOnlyTheMaximum) {
   Histogram histogram;
   for (int i = 0; i < 999; ++i) histogram.Record(50);
   histogram.Record(UINT64_MAX / 2);
@@ -30,7 +30,7 @@ TEST(Histogram, OneSlowAnswerIsSeenAtTheTopOnly) {
 
 TEST(Histogram, EmptyIsZero) { EXPECT_EQ(Histogram().Percentile(0.99), 0U); }
 
-TEST(Batch, HasTheSizeAskedForAndARightCrc) {
+TEST(Batch, HasRequestedSizeAndValidCrc) {
   for (const int value_bytes : {100, 1024}) {
     const std::string batch = RecordBatchOfSize(65536, value_bytes, 1'700'000'000'000);
     EXPECT_LE(batch.size(), 65536U);
@@ -42,7 +42,7 @@ TEST(Batch, HasTheSizeAskedForAndARightCrc) {
   }
 }
 
-TEST(Requests, SizeAndPlacesToChange) {
+TEST(Requests, HaveSizePrefixAndPatchableFields) {
   Request fetch = FetchRequest("topic", 3, 77, 1000);
   EXPECT_EQ(static_cast<size_t>(Reader(fetch.bytes).I32()), fetch.bytes.size() - 4);
   EXPECT_EQ(Reader(std::string_view(fetch.bytes).substr(fetch.partition_at)).I32(), 3);
@@ -51,14 +51,14 @@ TEST(Requests, SizeAndPlacesToChange) {
   EXPECT_EQ(Reader(std::string_view(fetch.bytes).substr(fetch.offset_at)).I64(), 0x0102030405060708);
 }
 
-TEST(Answers, TruncatedOnesAreNone) {
+TEST(Answers, TruncatedResponsesAreRejected) {
   EXPECT_EQ(ProduceError("\0\0\0\1"), kNoAnswer);
   EXPECT_EQ(ParseFetch("").error, kNoAnswer);
   EXPECT_EQ(ParseMetadata(std::string_view("\0\0\0\1\0\0\0\0\0\xff", 10)).error, kNoAnswer);
   EXPECT_EQ(CreateTopicError({}), kNoAnswer);
 }
 
-TEST(Answers, NoBytesHurtTheReader) {
+TEST(Answers, ParsersSurviveRandomBytes) {
   const auto seed = static_cast<unsigned>(env::TestSeed());
   SCOPED_TRACE(seed);
   std::minstd_rand random(seed);

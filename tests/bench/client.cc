@@ -23,8 +23,8 @@ namespace dohle::bench {
 namespace {
 
 constexpr size_t kReceiveBytes = size_t{4} << 20;
-constexpr int64_t kLongestStartNs =
-    60'000'000'000;  // a connection without a good answer for so long is a fault
+// The run fails if a connection has had no successful response by this time, or gets an error after it.
+constexpr int64_t kLongestStartNs = 60'000'000'000;
 
 int64_t Nanoseconds(clockid_t clock) {
   timespec t{};
@@ -37,14 +37,14 @@ double OwnCpuSeconds() { return static_cast<double>(Nanoseconds(CLOCK_PROCESS_CP
 struct Connection {
   int fd = -1;
   std::string_view unsent;
-  std::deque<int64_t>
-      sent_ns;         // of the requests in flight, oldest first; when they were due if there is a rate
-  int64_t due_ns = 0;  // the next request's; only with a rate
+  // The send times of the requests in flight, oldest first. With a fixed rate, these are the due times.
+  std::deque<int64_t> sent_ns;
+  int64_t due_ns = 0;  // The due time of the next request. It is used only with a fixed rate.
   std::unique_ptr<char[]> in = std::make_unique<char[]>(kReceiveBytes);
   size_t received = 0;
   int32_t correlation = 0;
   int32_t answered = 0;
-  bool good = false;  // had an answer without an error
+  bool good = false;  // Whether the connection has had a successful response.
 };
 
 class Loop {
@@ -96,7 +96,7 @@ class Loop {
     }
   }
 
-  // At most a tenth of a second.
+  // Returns the time until the next request is due, but at most 100 ms.
   timespec UntilDue() const {
     int64_t wait_ns = 100'000'000;
     if (interval_ns_ > 0) {
@@ -114,7 +114,8 @@ class Loop {
     }
   }
 
-  // When the request that is sent now counts as sent.
+  // Returns the start time for the latency of the next request. With a fixed rate this is its due time, so
+  // that a stall also counts against the requests that it delays.
   int64_t SendTime(Connection& c) {
     const int64_t now = MonotonicNs();
     if (interval_ns_ == 0) return now;
@@ -122,7 +123,7 @@ class Loop {
     return c.due_ns - interval_ns_;
   }
 
-  // Opens the window when the warm-up is over, closes it when it has lasted.
+  // Starts the measurement window after the warm-up, and ends it when it has reached its time or its bytes.
   void Turn() {
     if (window_start_ == 0) {
       if (static_cast<double>(now_ - start_) < plan_.warmup_s * 1e9 && plan_.seconds + plan_.warmup_s > 0)
@@ -151,7 +152,7 @@ class Loop {
     }
   }
 
-  // Sends until the socket or the depth says stop.
+  // Sends requests until the socket would block, the pipeline is full, or the next request is not due yet.
   void Pump(size_t i) {
     Connection& c = connections_[i];
     while (true) {
@@ -229,7 +230,8 @@ class Loop {
   int epoll_ = -1;
   int64_t start_ = 0;
   int64_t now_ = 0;
-  int64_t interval_ns_ = 0;  // between two requests of a connection; 0: there is no rate
+  // The interval between two requests of one connection, or 0 without a fixed rate.
+  int64_t interval_ns_ = 0;
   int64_t window_start_ = 0;
   int last_error_ = 0;
   bool over_ = false;
@@ -249,7 +251,8 @@ double CpuSeconds(pid_t pid) {
   std::ifstream in(fmt::format("/proc/{}/stat", pid));
   std::string line;
   if (!std::getline(in, line)) Die(fmt::format("no process {}", pid));
-  std::istringstream fields(line.substr(line.rfind(')') + 2));  // the third field is first
+  // Skip the pid and the command name, which can contain spaces. The stream starts at the third field.
+  std::istringstream fields(line.substr(line.rfind(')') + 2));
   std::string skipped;
   for (int field = 3; field < 14; ++field) fields >> skipped;
   int64_t user = 0;

@@ -1,6 +1,5 @@
-// The engine of the load generator: N connections on one epoll loop, each sending prepared requests with a
-// number of them in flight, and a measured window in which latencies and the server's CPU time are counted.
-// One thread.
+// The engine of the load generator. It sends prepared requests over several connections from one epoll loop,
+// and measures the latencies and the server's CPU time during a window. Nothing in this file is thread-safe.
 #pragma once
 
 #include <sys/types.h>
@@ -17,57 +16,68 @@
 
 namespace dohle::bench {
 
-// Says why on standard error and ends the program with exit code 1.
+// Prints `why` to standard error and exits with code 1.
 [[noreturn]] void Die(const std::string& why);
 
+// Returns the time of the monotonic clock in nanoseconds.
 int64_t MonotonicNs();
+// Returns the time since the Unix epoch in milliseconds.
 int64_t WallMs();
-// CPU time of a process so far, all its threads, user and system. Dies when there is no such process.
+// Returns the user and system CPU time of all threads of a process. Calls Die() if it does not exist.
 double CpuSeconds(pid_t pid);
-// Resident memory (VmRSS) in bytes.
+// Returns the resident memory (VmRSS) of a process in bytes, or 0 if it does not exist.
 int64_t ResidentBytes(pid_t pid);
 
-// A connected socket with TCP_NODELAY. -1 when nobody listens.
+// Connects to a loopback port and returns a blocking socket with TCP_NODELAY, or -1 if the connection fails.
+// The caller owns the socket.
 int Connect(int port);
-// Sends one request and returns the answer's frame without its size. Blocking; dies when the connection does.
+// Sends one request, blocks until the response arrives, and returns it without its size prefix. Calls Die()
+// if the connection breaks.
 std::string Call(int fd, std::string_view request);
 
-// What a mode sends and what it makes of the answers. Connections are numbered from 0.
+// Supplies the requests of a load and interprets the responses. Connections are numbered from 0.
 class Workload {
  public:
   virtual ~Workload() = default;
-  // The next request of a connection; stays valid and unchanged until it has been sent. The engine sets the
-  // correlation id in place.
+  // Returns the next request for a connection. The string must remain valid and unchanged until it has been
+  // sent. The engine writes the correlation id into it.
   virtual std::string& Next(size_t connection) = 0;
-  // The payload bytes that an answer stands for; -1 if it is an error that may pass (a new topic has no
-  // leader yet).
+  // Handles a response, given without its size prefix, and returns the payload bytes to count for it. Returns
+  // -1 for a transient error, such as a new topic without a leader. If the requests have no responses, the
+  // engine calls this with an empty `frame` after it has sent each request.
   virtual int64_t OnAnswer(size_t connection, std::string_view frame) = 0;
 };
 
+// The parameters of one measurement.
 struct Plan {
-  std::vector<int> ports;  // connection i goes to port i modulo their number
+  std::vector<int> ports;  // The server ports. Connection i uses ports[i % ports.size()].
   size_t connections = 1;
-  size_t depth = 1;      // requests in flight on a connection
-  double rate = 0;       // requests a second, all connections together, sent when they are due and timed from
-                         // then on; 0: as fast as the answers come
-  bool answered = true;  // false for acks=0
-  double warmup_s = 0;   // before the window, and until every connection had a good answer
-  double seconds = 0;    // the window's length; 0: until `bytes`
-  int64_t bytes = 0;     // the window's payload; 0: until `seconds`
-  pid_t server = 0;      // whose CPU time counts; 0: nobody's
+  size_t depth = 1;  // The maximum number of requests in flight on each connection.
+  // The requests per second over all connections. Latency is then measured from the time at which a request
+  // was due. With 0, requests are sent as fast as the responses arrive.
+  double rate = 0;
+  bool answered = true;  // Whether the requests have responses. It is false for acks=0.
+  // The minimum warm-up time. The warm-up also lasts until every connection has had a successful response.
+  double warmup_s = 0;
+  double seconds = 0;  // The length of the window. If it is 0, `bytes` ends the window.
+  int64_t bytes = 0;   // The payload after which the window ends. It is used only if `seconds` is 0.
+  pid_t server = 0;    // The process whose CPU time and memory are measured, or 0 for none.
 };
 
+// The results of one measurement window.
 struct Measured {
   double seconds = 0;
   uint64_t requests = 0;
   int64_t bytes = 0;
-  double cpu_s = 0;      // of the server
-  double own_cpu_s = 0;  // of this process
+  double cpu_s = 0;      // The CPU time of the server.
+  double own_cpu_s = 0;  // The CPU time of the load generator.
   int64_t resident_bytes = 0;
   Histogram latency_ns;
 };
 
+// Opens the connections, runs the warm-up and the window, and returns the results. Calls Die() on an error.
 Measured Drive(const Plan& plan, Workload& workload);
+// Prints the results to standard output as one line of JSON.
 void PrintJson(std::string_view mode, const Plan& plan, const Measured& measured);
 
 }  // namespace dohle::bench

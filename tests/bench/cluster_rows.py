@@ -1,5 +1,7 @@
-"""The rows of three nodes: what clients see when nodes die, and what replication costs. Dohle and Apache Kafka get the same properties,
-and Kafka's defaults wherever a figure depends on them."""
+"""Measures three-node clusters: the outages that clients see when nodes die, and the cost of replication.
+
+Dohle and Apache Kafka get the same properties, with Kafka's defaults for all that affect a result.
+"""
 
 import json
 import pathlib
@@ -17,17 +19,17 @@ from interop.ground import stream_argv  # noqa: E402
 from servers import LOAD, Malfunction, java_of_apache, load  # noqa: E402
 
 MIB = 2**20
-RATE = 200  # records a second of a stream: a gap is seen to 5 ms
+RATE = 200  # The records per second of a stream. Gaps are therefore measured with a resolution of 5 ms.
 SETTLE_S = 10
 PARTITIONS_OF_A_TOPIC = 1000
-# Where the tests' small numbers would change a figure, Kafka's defaults hold.
+# The test harness lowers these settings, which would distort the results. None restores Kafka's default.
 DEFAULTS = dict.fromkeys(["broker.session.timeout.ms", "broker.heartbeat.interval.ms", "group.initial.rebalance.delay.ms",
                           "log.retention.check.interval.ms", "offsets.topic.num.partitions"])
 FAILOVER = ("three-leader", "three-leader-java", "three-follower", "three-follower-java", "three-controller", "three-both")
 
 
 class Apache(brokers.Apache):
-    """As its own start script runs it."""
+    """Runs Apache Kafka with the JVM options of its own start script."""
 
     def _java(self, *options):
         return java_of_apache(*options)
@@ -37,13 +39,13 @@ PROGRAMS = {"apache": Apache, "dohle": brokers.Dohle}
 
 
 def groups(names):
-    """The rows that are measured on one cluster together."""
+    """Splits the names of rows into groups that are measured on the same cluster."""
     together = [FAILOVER, ("three-rolling",), ("three-cpu", "three-10mb", "three-10mb-flush"), ("three-partitions", "three-led", "three-among-many"), ("three-idle",)]
     return [chosen for group in together if (chosen := [name for name in group if name in names])]
 
 
 def measure(names, kind, base, sizes, say):
-    """Row -> list of results."""
+    """Measures one group of rows on a new cluster, and returns {row name: list of results}."""
     directory = base / f"three-{kind}-{time.monotonic_ns()}"
     directory.mkdir()
     with Cluster(directory, {i: (kind, BOTH) for i in (1, 2, 3)}, overrides=DEFAULTS, programs=PROGRAMS) as cluster:
@@ -60,10 +62,10 @@ def measure(names, kind, base, sizes, say):
         return {name: produce(name, cluster, sizes, say) for name in names}
 
 
-# --- what clients see when a node dies -----------------------------------------------------------------------------------
+# --- The outages that clients see when a node dies
 
 class Streams:
-    """A librdkafka and a Java producer with default settings on one topic. A context."""
+    """Runs a librdkafka and a Java producer with default timeouts on one topic, as a context manager."""
 
     def __init__(self, cluster, topic, partitions, rate=RATE, **options):
         self._cluster = cluster
@@ -102,7 +104,7 @@ def _victim(cluster, topic, role):
 
 
 def _place(cluster, role, number):
-    """A topic of one partition, led by the active controller for "both" and by another node else."""
+    """Creates a topic with one partition. The active controller leads it only if `role` is "both"."""
     controller = cluster.state.active_controller().node_id
     others = [i for i in cluster.nodes if i != controller]
     replicas = [controller, *others] if role == "both" else [*others, controller]
@@ -118,8 +120,8 @@ def _one_failover(cluster, role, number):
         victim = _victim(cluster, topic, "leader" if role == "both" else role)
         began_us = time.monotonic_ns() // 1000
         victim.kill()
-        # Until the outage is over and behind: some seconds of acknowledgements after the cluster knows of the death.
-        eventually(lambda: victim.node_id not in cluster.state.partitions(topic)[0].isr, "the ISR without the dead node", 60)
+        # Keep measuring until the cluster has noticed the failure and further records have been acknowledged.
+        eventually(lambda: victim.node_id not in cluster.state.partitions(topic)[0].isr, "the killed node leaves the ISR", 60)
         streams.progress("without the node")
         streams.progress("without the node")
         gaps = streams.gaps(began_us)
@@ -152,7 +154,7 @@ def _percentile(values, fraction):
 
 
 def rolling_restart(cluster, sizes):
-    """Each node is stopped cleanly and started again under two producers; what each record waited for its acknowledgement."""
+    """Restarts each node cleanly under two producers, and returns percentiles of the produce latency."""
     topic = "rolling"
     cluster.state.create_topic(topic, 12, configs={"min.insync.replicas": 2})
     cluster.await_whole(topic)
@@ -170,10 +172,13 @@ def rolling_restart(cluster, sizes):
     return {"p99_ms": _percentile(waits, 0.99), "p999_ms": _percentile(waits, 0.999), "worst_ms": max(waits), "errors": errors}
 
 
-# --- what replication costs ----------------------------------------------------------------------------------------------
+# --- The cost of replication
 
 def _spread_topic(cluster, name, partitions, configs=None):
-    """Partition p is led by the node at p modulo their number, so that a connection can go to its leader."""
+    """Creates a topic whose leaders are assigned round-robin, and returns the load's flags and the ports.
+
+    The fixed assignment lets each connection of the load generator go directly to its partition's leader.
+    """
     ids = list(cluster.nodes)
     assignment = {p: [ids[(p + i) % len(ids)] for i in range(len(ids))] for p in range(partitions)}
     cluster.state.create_topic(name, partitions, assignment=assignment, configs={"min.insync.replicas": 2, **(configs or {})})
@@ -191,7 +196,11 @@ def _timed(cluster, ports, **flags):
 
 
 def _warm_up(ports, sizes, say, **flags):
-    """Until the p99 falls no more: Apache's compiler works for minutes at such a rate, and what is compared is what users have in the long run."""
+    """Runs the load until the p99 latency stops falling.
+
+    At this rate, the JIT compiler of Apache Kafka needs minutes, and the benchmark compares the steady
+    states.
+    """
     best, no_better, spent_s = float("inf"), 0, 0
     while no_better < 2 and spent_s < sizes.most_warmup_s:
         p99 = load("produce", ports, seconds=sizes.cluster_warmup_s, **flags)["p99_ms"]
@@ -218,7 +227,7 @@ def produce(name, cluster, sizes, say):
 
 
 def _led(node, prefix, topics, without=-1):
-    """When all partitions of all topics are led, by the monotonic clock."""
+    """Waits until all partitions of the topics have leaders, and returns that time of the monotonic clock."""
     command = [str(LOAD), "led", "--port", str(node.port), "--prefix", prefix, "--topics", str(topics), "--partitions", str(PARTITIONS_OF_A_TOPIC),
                "--without", str(without)]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -228,7 +237,7 @@ def _led(node, prefix, topics, without=-1):
 
 
 def _among_many(cluster, sizes, say):
-    """What partitions cost in which nothing happens: at rest, and a small load on nine others."""
+    """Measures the cost of many idle partitions, both without load and with a small load on nine others."""
     def cpu_s():
         return sum(node.cpu_s() for node in cluster.nodes.values())
     time.sleep(SETTLE_S)

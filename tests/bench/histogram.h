@@ -1,5 +1,5 @@
-// Latencies in a fixed number of buckets: 64 for each power of two, so a percentile is right to 1.6 %. One
-// thread.
+// A histogram of latencies with a fixed number of buckets. Each power of two has 64 buckets, so a percentile
+// is accurate to 1.6 %. This class is not thread-safe.
 #pragma once
 
 #include <bit>
@@ -23,7 +23,8 @@ class Histogram {
   }
   uint64_t total() const { return total_; }
 
-  // The least value that `fraction` (0 to 1) of the recorded ones don't exceed; 0 when none is recorded.
+  // Returns the latency in nanoseconds that `fraction` (0 to 1) of the recorded values do not exceed, rounded
+  // up to the end of its bucket. Returns 0 if the histogram is empty.
   uint64_t Percentile(double fraction) const {
     const auto wanted = static_cast<uint64_t>(fraction * static_cast<double>(total_));
     uint64_t seen = 0;
@@ -39,7 +40,7 @@ class Histogram {
 
   static size_t IndexOf(uint64_t v) {
     if (v < kSub) return v;
-    const auto shift = static_cast<size_t>(std::bit_width(v)) - 7;  // 64 <= v >> shift < 128
+    const auto shift = static_cast<size_t>(std::bit_width(v)) - 7;  // This makes 64 <= (v >> shift) < 128.
     return shift * kSub + (v >> shift);
   }
   static uint64_t UpperBound(size_t index) {

@@ -1,6 +1,7 @@
-// dohle-image-load PARTITIONS PARTITIONS_OF_A_TOPIC: what the image of so many partitions with three replicas
-// takes, and how long a node needs to replay it from a snapshot. Prints one line of JSON; tests/bench/run
-// drives it.
+// Measures the memory of a metadata image with three replicas per partition, and the time to replay it from a
+// snapshot. Prints one line of JSON. tests/bench/run starts this program.
+//
+//   dohle-image-load [PARTITIONS [PARTITIONS_PER_TOPIC]]
 #include <fmt/core.h>
 #include <malloc.h>
 

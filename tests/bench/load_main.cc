@@ -1,5 +1,5 @@
-// dohle-load: the load generator of the benchmarks, and the bare loops that show the machine's limit.
-// tests/bench/run drives it; `dohle-load` alone says how.
+// dohle-load is the load generator of the benchmarks, and also runs the minimal server of bare.h.
+// tests/bench/run starts it. Run it without arguments to print its usage.
 #include <fmt/core.h>
 #include <poll.h>
 #include <unistd.h>
@@ -59,7 +59,7 @@ class Flags {
   T Integer(const std::string& name, T otherwise) const {
     return static_cast<T>(Number(name, static_cast<double>(otherwise)));
   }
-  // Several, where a load goes to the nodes of a cluster.
+  // Returns the ports of --port, which lists several if the load goes to the nodes of a cluster.
   std::vector<int> Ports() const {
     std::vector<int> ports;
     std::istringstream words(Text("port"));
@@ -172,7 +172,7 @@ int Delete(const Flags& flags) {
   return 0;
 }
 
-// Whether a new connection's first request is served. A connection that breaks means «not yet».
+// Sends the request and returns whether it succeeded. Exits the program if the connection breaks.
 bool Served(int fd, const std::string& topic, const std::string& request) {
   const std::string frame = Call(fd, request);
   if (!topic.empty()) return ProduceError(frame) == 0;

@@ -1,4 +1,4 @@
-"""The rows of what the operator's Clusters lose: a broker, a disk. `dohle-operator --local` with three brokers, measured from outside."""
+"""Measures the recovery from a lost broker or disk, with `dohle-operator --local` and three brokers."""
 
 import contextlib
 import os
@@ -24,11 +24,11 @@ MB = 10**6
 HEALING = "  healing: {replaceAfterSeconds: 10}\n"
 PARTITIONS = 24
 LED_PARTITIONS = 300
-LOST = 1  # the broker that something happens to
+LOST = 1  # The id of the broker that fails.
 
 
 class _Three:
-    """Three brokers with topics of three replicas, all in sync."""
+    """Starts three brokers with topics of three replicas, and waits until all replicas are in sync."""
 
     def __init__(self, base, **topics):
         self.port = free_port()
@@ -41,7 +41,7 @@ class _Three:
         for topic, partitions in topics.items():
             self.state.create_topic(topic, partitions, 3, configs={"min.insync.replicas": 2})
         self.topics = list(topics)
-        eventually(self.whole, "all replicas in sync", LONG_S)
+        eventually(self.whole, "all replicas are in sync", LONG_S)
 
     def __enter__(self):
         return self
@@ -51,7 +51,7 @@ class _Three:
         shutil.rmtree(self._folder, ignore_errors=True)
 
     def whole(self):
-        """As some broker says that has heard of all there is; a Failure with what is missing."""
+        """Returns True if a broker reports all replicas of the topics in sync, and raises Failure otherwise."""
         return self.state.whole(self.topics)
 
     def stream(self, topic, partitions):
@@ -67,17 +67,20 @@ class _Three:
 
 
 def _end(stream):
-    """How many records were refused, and the longest time without an acknowledgement."""
+    """Stops the stream, and returns its number of failed records and its longest outage."""
     stream.drain()
     return {"errors": len(stream.refused()), "gap_ms": history.longest_gap_ms(stream.acks())}
 
 
 def refill(base, replica_bytes):
-    """A broker with that much on its disk dies and finds the disk empty. `share`: from its first steps on the empty disk until all replicas are
-    in sync, to the time that the bytes take at the throttle."""
+    """Kills a broker that holds `replica_bytes`, wipes its disk, and measures the recovery.
+
+    `share` is the time from the first write to the empty disk until all replicas are in sync, divided by the
+    time that copying the bytes takes at the throttle rate.
+    """
     with _Three(base, filled=PARTITIONS, timed=6) as three:
         fill(three.port, "filled", replica_bytes)
-        eventually(three.whole, "all replicas in sync", LONG_S)
+        eventually(three.whole, "all replicas are in sync", LONG_S)
         stream = three.stream("timed", 6)
         with contextlib.ExitStack() as stack:
             stack.callback(stream.kill)
@@ -107,8 +110,11 @@ def _lacks(three):
 
 
 def broker_loss(base):
-    """A broker that leads a third of the partitions is killed with -9, as when its Pod is deleted by force: until all are led again, as clients are
-    told, and the longest time that a producer had no acknowledgement."""
+    """Kills a broker that leads a third of the partitions, as a forced deletion of its Pod would.
+
+    Measures the time until clients see new leaders for all partitions, and a producer's longest gap between
+    acknowledgements.
+    """
     with _Three(base, led=LED_PARTITIONS, timed=6) as three:
         stream = three.stream("timed", 6)
         with contextlib.ExitStack() as stack:

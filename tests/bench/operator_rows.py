@@ -1,4 +1,4 @@
-"""The rows of the operator: `dohle-operator --local` with its broker, measured from outside."""
+"""Measures `dohle-operator --local` and its brokers from the outside."""
 
 import pathlib
 import re
@@ -17,7 +17,9 @@ from harness.process import Failure, run  # noqa: E402
 
 POLL_S = 0.003
 SETTLE_S = 10
-POD_START_S = 5  # what scheduling, volumes and a container take. Three replicas make three waves of nine brokers: 1/3 at best
+# The time for scheduling a Pod, attaching its volumes and starting its container. With three replicas, nine
+# brokers restart in three waves, so a parallel restart takes at least a third of the time of a serial one.
+POD_START_S = 5
 CLUSTER = """apiVersion: dohle.dev/v1alpha1
 kind: Cluster
 metadata:
@@ -46,7 +48,7 @@ def topics(count, partitions=1):
 
 
 def until(condition, timeout_s=300, interval_s=POLL_S):
-    """The seconds that it took."""
+    """Polls until condition() is true, and returns the elapsed seconds."""
     begin = time.monotonic()
     while not condition():
         if time.monotonic() - begin > timeout_s:
@@ -61,7 +63,10 @@ def resident_mib(process):
 
 
 class Bench:
-    """One operator in a fresh folder below `base`, gone at the end."""
+    """Runs one operator in a new directory below `base`.
+
+    On exit, the context stops it and deletes the directory.
+    """
 
     def __init__(self, base, more=""):
         self.port = free_port()
@@ -93,14 +98,17 @@ class Bench:
 
 
 def start(base):
-    """Exec to the first reconciliation of a Cluster, as the log tells it."""
+    """Measures the time from exec until the log shows the first reconciliation of a Cluster."""
     with Bench(base) as bench:
         until(lambda: "[operator] cluster default/bench" in bench.operator.log_path.read_text())
         return {"ms": (time.monotonic() - bench.began) * 1000}
 
 
 def first_record(base):
-    """Exec to the first record that the broker acknowledged, of producers that are started until one gets through: kcat ends when it can't."""
+    """Measures the time from exec until the broker acknowledges a record.
+
+    kcat exits when it cannot connect, so it is started repeatedly.
+    """
     produce = [packages.command("kcat", "kcat"), "-P", "-t", "topic-0", "-X", "acks=all", "-X", "topic.metadata.refresh.fast.interval.ms=20"]
     with Bench(base, topics(1)) as bench:
         until(lambda: run([*produce, "-b", f"localhost:{bench.port}"], stdin="record\n", check=False)[0] == 0, 30)
@@ -115,7 +123,7 @@ def idle(base):
 
 
 def change(base):
-    """From a changed file to the partitions that the broker has."""
+    """Measures the time from editing a manifest until the broker has the new partitions."""
     with Bench(base, topics(1)) as bench:
         until(lambda: bench.ready_topics() == 1)
         page = bench.broker_metrics()
@@ -124,17 +132,18 @@ def change(base):
 
 
 def many(base, count):
-    """Topics that are all written at once, into a cluster that is Ready; then the memory, in peace."""
+    """Measures the time until `count` new Topics are Ready, and then the memory of the idle operator."""
     with Bench(base) as bench:
         bench.operator.until("Cluster", "bench")
         bench.write(topics(count))
-        took = until(lambda: bench.ready_topics() == count, interval_s=1)  # rarely: each look costs the operator a page
+        # Poll rarely, because the operator must render its metrics page for each poll.
+        took = until(lambda: bench.ready_topics() == count, interval_s=1)
         time.sleep(SETTLE_S)
         return {"s": took, "mib": resident_mib(bench.operator.process)}
 
 
 class Door:
-    """A Cluster's listener, as ClusterState wants a node."""
+    """Lets ClusterState use a Cluster's listener both as the cluster and as its only node."""
     node_id, host = -1, "localhost"
 
     def __init__(self, port):
@@ -165,7 +174,7 @@ spec:
 
 
 def as_pods_start(folder, seconds):
-    """An operator whose brokers need so long before they run, as containers do."""
+    """Returns the path of a copy of the operator whose brokers start with a delay, as containers do."""
     program = folder / "bin/dohle-operator"
     program.parent.mkdir(parents=True)
     shutil.copy(PROGRAM, program)
@@ -176,8 +185,10 @@ def as_pods_start(folder, seconds):
 
 
 def roll(base, start_s=0):
-    """All brokers of nine, in waves and then one after the other, with a producer that waits for all replicas in sync. Replicas stand as
-    in three racks, so that three brokers share no partition."""
+    """Measures rolling restarts of nine brokers under load, first in waves and then one at a time.
+
+    The replicas are placed as if in three racks, so the three brokers of a rack share no partition.
+    """
     port = free_port()
     folder = base / f"operator-{time.monotonic_ns()}"
     state = ClusterState(Door(port))
@@ -189,7 +200,8 @@ def roll(base, start_s=0):
         assignment = {p: [racks[(p + i) % 3][p // 3 ** (i + 1) % 3] for i in range(3)] for p in range(300)}
         state.create_topic("rolled", len(assignment), assignment=assignment, configs={"min.insync.replicas": 2})
         until(lambda: state.whole(["rolled"]), 60, 0.5)
-        # Something in each: logs without records are only made when their brokers stop, which the first roll would pay for.
+        # Write to every partition. The log of an empty partition is only created when its broker stops, which
+        # would slow down the first rolling restart.
         run([packages.command("kcat", "kcat"), "-P", "-b", f"localhost:{port}", "-t", "rolled", "-X", "sticky.partitioning.linger.ms=0"],
             stdin="record\n" * 20 * len(assignment))
         result = {}
@@ -212,7 +224,7 @@ def roll(base, start_s=0):
 
 
 def measure(names, base, sizes):
-    """Row -> list of results, of the rows in `names`. The two rows of many Topics are measured as one."""
+    """Returns {row name: list of results} for `names`. One run measures both rows that need many Topics."""
     repeated = {"operator-start": start, "operator-record": first_record, "operator-change": change}
     measured = {name: [repeated[name](base) for _ in range(sizes.starts)] for name in repeated if name in names}
     if "operator-idle" in names:

@@ -1,5 +1,7 @@
-"""The rows of the benchmark: what is measured, and what is to be reached. Each row gives, for each target, a list of
-results; the median of its figure counts."""
+"""Defines the rows of the benchmark table with their goals, and measures the rows that use a single server.
+
+A row has a list of results for each server, and the table shows their median.
+"""
 
 import itertools
 import json
@@ -16,8 +18,12 @@ BALANCE_BENCH = ROOT / "build/bin/dohle-balance-bench"
 
 
 class Row:
-    """One line of the table. `figure` names the value in the results; to_apache, to_bare and most are what Dohle is to
-    reach: at most so many times Apache's and the bare loop's, and at most so much. `also`: further values, or (value, at most so much)."""
+    """Describes one row of the table.
+
+    `figure` is the key of the main value in the results. Dohle's value should be at most `to_apache` times
+    Apache Kafka's, at most `to_bare` times the minimal server's, and at most `most`. `also` lists further
+    values to print, each as a key or as (key, upper limit).
+    """
 
     def __init__(self, name, title, figure, unit, to_apache=None, to_bare=None, most=None, also=()):
         self.name, self.title, self.figure, self.unit = name, title, figure, unit
@@ -96,7 +102,7 @@ ROWS = [
 
 
 class Sizes:
-    """How much of each load."""
+    """Holds the amounts and durations of the loads, which are smaller with `quick`."""
 
     def __init__(self, quick):
         self.rounds = 1 if quick else 3
@@ -123,7 +129,7 @@ _numbers = itertools.count(1)
 
 
 def new_topic(server, partitions):
-    """Its name. The bare loop has none to make."""
+    """Creates a topic and returns its name. The minimal server has no topics, so it only gets a name."""
     name = f"bench-{next(_numbers)}"
     if server.name != "bare":
         load("create", server.port, topic=name, partitions=partitions)
@@ -139,7 +145,7 @@ def warmup(server, sizes, round_number):
     return sizes.apache_warmup_s if server.name == "apache" and round_number == 0 else 0.5
 
 
-# --- loads on servers that run through all rows, one target after the other, round by round ---------------------------
+# --- Loads on long-running servers, which take turns in each round
 
 def measure_load(row, servers, sizes, say):
     results = {server.name: [] for server in servers}
@@ -183,10 +189,10 @@ def one_load(row, server, sizes, round_number, fetch_topics):
         drop_topic(server, topic)
 
 
-# --- rows that need a server of their own -----------------------------------------------------------------------------
+# --- Rows that need a new server
 
 def measure_memory(names, make_server, sizes):
-    """The rows idle, loaded and partitions, as far as `names` asks for them."""
+    """Measures those of the rows about memory and topic creation that are in `names`."""
     results = {}
     if "idle" in names or "loaded" in names:
         with make_server() as server:
@@ -199,7 +205,7 @@ def measure_memory(names, make_server, sizes):
                 results["loaded"] = [{"mib": server.resident_bytes() / MIB}]
     if "partitions" in names:
         results["partitions"] = [many_partitions(make_server, sizes.many_partitions)]
-    # Apache needs minutes and more descriptors than most systems give.
+    # For this many partitions, Apache Kafka needs minutes and more file descriptors than most systems allow.
     if "partitions-100k" in names and make_server.name == "dohle":
         results["partitions-100k"] = [many_partitions(make_server, 10 * sizes.many_partitions)]
     if "topics-10k" in names:
@@ -224,7 +230,7 @@ def timed_creation(server, create):
 
 
 def measure_image(names, sizes):
-    """The rows of the metadata image: no server, but what one does with a snapshot."""
+    """Measures the size of the metadata image and its replay from a snapshot, without running a server."""
     done = subprocess.run([str(IMAGE_LOAD), str(100 * sizes.many_partitions), "100"], capture_output=True, text=True, check=False)
     if done.returncode != 0:
         raise Malfunction(f"{IMAGE_LOAD.name}: {done.stderr.strip()}")
@@ -232,7 +238,7 @@ def measure_image(names, sizes):
 
 
 def measure_plan(brokers=100, partitions=100_000):
-    """The slowest of the plans for what happens to a cluster."""
+    """Measures the balancing plans of all cases, and returns the result of the slowest."""
     done = subprocess.run([str(BALANCE_BENCH), str(partitions), str(brokers)], capture_output=True, text=True, check=False)
     if done.returncode != 0:
         raise Malfunction(f"{BALANCE_BENCH.name}: {done.stderr.strip()}")

@@ -1,5 +1,4 @@
-"""The rows of the operator with much to look after: a Cluster that grows and shrinks under load, a topic under a burst, and many Clusters and
-Topics at rest."""
+"""Measures the operator at scale: a Cluster that is resized under load, a burst, and many idle resources."""
 
 import base64
 import os
@@ -25,8 +24,8 @@ from interop.ground import stream_argv  # noqa: E402
 
 LONG_S = 900
 SETTLE_S = 20
-WATCH_S = 60  # of a peaceful operator
-RATE = 200  # records a second of the stream whose waits are counted
+WATCH_S = 60  # The time for which the CPU usage of the idle operator is measured.
+RATE = 200  # The records per second of the stream whose latency is measured.
 PARTITIONS = 24
 CLUSTER = """---
 apiVersion: dohle.dev/v1alpha1
@@ -41,7 +40,9 @@ spec:
   listeners:
     - {{name: internal, port: {port}, type: internal}}
 {more}"""
-THROTTLE_MB = 20  # for copies, of each broker: what two cores and their disk have to spare. 50 cost producers up to 4.5 times their p99
+# The replication throttle of each broker in MB/s, which two cores and their disk can spare. At 50, the
+# producers' p99 latency rose by a factor of up to 4.5.
+THROTTLE_MB = 20
 BALANCE = f"  balance: {{throttle: {THROTTLE_MB}M}}\n"
 
 
@@ -55,7 +56,7 @@ def now_us():
 
 
 def fill(port, topic, size):
-    """With records of 1 KiB that don't compress, spread over the partitions."""
+    """Writes `size` bytes to the topic, as random records of 1 KiB that are spread over the partitions."""
     kcat = subprocess.Popen([packages.command("kcat", "kcat"), "-P", "-b", f"localhost:{port}", "-t", topic, "-X", "acks=all", "-X", "linger.ms=20",
                              "-X", "batch.size=1000000"], stdin=subprocess.PIPE)
     lines = b"".join(base64.b64encode(os.urandom(765)) + b"\n" for _ in range(1024))
@@ -67,7 +68,7 @@ def fill(port, topic, size):
 
 
 class Brokers:
-    """What the brokers of the Cluster `bench` say of themselves."""
+    """Reads the metrics and the status of the brokers of the Cluster `bench`."""
 
     def __init__(self, operator):
         self._operator = operator
@@ -78,7 +79,7 @@ class Brokers:
             return sum(float(value) for value in re.findall(rf"^{family}(?:{{.*}})? (\S+)$", response.read().decode(), re.MULTILINE))
 
     def fetched(self, ids):
-        """Bytes of records that they have copied from others since they began."""
+        """Returns the bytes that these brokers have replicated from others since they started."""
         return sum(self._sum(broker, "kafka_server_brokertopicmetrics_replicationbytesin_total") for broker in ids)
 
     def held(self, ids):
@@ -91,8 +92,12 @@ class Brokers:
 
 
 def grow_and_shrink(base, replica_bytes):
-    """From three brokers to six and back with `replica_bytes` on them, while a producer waits for all replicas in sync; copies are throttled. `moved_out`, `moved_in`:
-    what was copied, to what the brokers hold that got it or held that gave it; what is written meanwhile is in both and small."""
+    """Scales from three brokers to six and back under an acks=all load, with throttled replication.
+
+    The brokers hold `replica_bytes` in total. `moved_out` and `moved_in` are the bytes that were copied in
+    each direction, divided by the bytes on the three added brokers. Both terms include the small amount that
+    is produced during the run.
+    """
     port = free_port()
     folder = base / f"operator-{time.monotonic_ns()}"
 
@@ -106,7 +111,7 @@ def grow_and_shrink(base, replica_bytes):
         state = ClusterState(Door(port))
         for topic, partitions in (("filled", PARTITIONS), ("timed", 6)):
             state.create_topic(topic, partitions, 3, configs={"min.insync.replicas": 2})
-        eventually(lambda: state.whole(["filled", "timed"]), "all replicas in sync", LONG_S)
+        eventually(lambda: state.whole(["filled", "timed"]), "all replicas are in sync", LONG_S)
         fill(port, "filled", replica_bytes // 3)
         stream = history.Stream(stream_argv("librdkafka"), f"localhost:{port}", "timed", 6, "timed", folder / "stream.log", rate=RATE)
         stream.await_progress("at first", LONG_S)
@@ -115,9 +120,10 @@ def grow_and_shrink(base, replica_bytes):
         begin_us, began = now_us(), time.monotonic()
         operator.write(cluster(6))
         brokers.settled(list(range(6)))
-        eventually(lambda: len({i for p in state.topics(["filled"])["filled"].values() for i in p.replicas}) == 6, "replicas on all brokers", LONG_S, 1)
+        eventually(lambda: len({i for p in state.topics(["filled"])["filled"].values() for i in p.replicas}) == 6,
+                   "all six brokers have replicas", LONG_S, 1)
         _await_peace(operator)
-        eventually(lambda: state.whole(["filled"]), "all replicas in sync", LONG_S)
+        eventually(lambda: state.whole(["filled"]), "all replicas are in sync", LONG_S)
         out_s, out_us = time.monotonic() - began, now_us()
         old, new = [0, 1, 2], [3, 4, 5]
         left = brokers.held(new)
@@ -151,12 +157,16 @@ spec:
   partitions: 4
   autoscaling: {maxPartitions: 64, targetBytesPerSecondPerPartition: 200k, keyOrder: Relaxed}
 """
-CALM, BURST = 700, 3600  # records of 1 kB a second: four partitions' worth nearly, then 18
+CALM, BURST = 700, 3600  # The rates in records of 1 kB per second. They need almost 4 partitions and 18 partitions.
 
 
 def burst(base):
-    """A producer that brings five times as much. `detected_s`: until the operator says that it adds partitions, `used_s`: from then until
-    the producer has written to each of them. It asks for metadata every 2 s, as docs/operator.md advises; by default every 5 minutes."""
+    """Measures how quickly a topic grows when its producer's rate rises fivefold.
+
+    `detected_s` is the time until the operator reports that it adds partitions. `used_s` is the time from
+    then until the producer has written to each of them. The producer refreshes its metadata every 2 s, as
+    docs/operator.md advises, instead of every 5 minutes.
+    """
     port = free_port()
     folder = base / f"operator-{time.monotonic_ns()}"
     operator = LocalOperator(folder / "manifests", CLUSTER.format(name="bench", brokers=1, port=port, more="") + BURST_TOPIC)
@@ -194,7 +204,7 @@ def _all_used(port, partitions):
 
 
 def _await_peace(operator):
-    """Nothing is moved any more, and nothing is about to be."""
+    """Waits until the Cluster is Ready and has no planned steps."""
     operator.until("Cluster", "bench", lambda cluster: ready(cluster) and not cluster["status"].get("plan"), LONG_S)
 
 
@@ -204,7 +214,7 @@ def _cpu_s(process):
 
 
 def crowd(base, clusters, count):
-    """Clusters of one broker and Topics, all Ready; then the operator's share of a core and its memory, in peace."""
+    """Measures the CPU usage and memory of an idle operator with many single-broker Clusters and Topics."""
     folder = base / f"operator-{time.monotonic_ns()}"
     text = "".join(CLUSTER.format(name=f"bench-{i}", brokers=1, port=free_port(), more="") for i in range(clusters))
     text += "".join(TOPIC.format(name=f"topic-{i}", partitions=1).replace("cluster: bench", f"cluster: bench-{i % clusters}") for i in range(count))

@@ -1,5 +1,7 @@
-"""The servers that the benchmarks measure: Dohle, Apache Kafka and the bare loop, each started in a folder of its own
-on free ports of the loopback. Standard library only."""
+"""Starts the servers that the benchmarks measure: Dohle, Apache Kafka and the minimal server of bare.h.
+
+Each runs in its own directory on free loopback ports. This module uses only the standard library.
+"""
 
 import functools
 import json
@@ -18,11 +20,11 @@ START_DEADLINE_S = 180
 
 
 class Malfunction(Exception):
-    """Something didn't do what it must for a figure to mean anything."""
+    """Reports a failure that makes a measurement meaningless."""
 
 
 def free_ports(count):
-    """Ports that were free a moment ago."""
+    """Returns ports that are free now. They are not reserved."""
     sockets = [socket.socket() for _ in range(count)]
     for s in sockets:
         s.bind(("127.0.0.1", 0))
@@ -33,7 +35,7 @@ def free_ports(count):
 
 
 def load(mode, port, **flags):
-    """Runs the load generator and returns what it measured."""
+    """Runs the load generator and returns its results."""
     command = [str(LOAD), mode, "--port", str(port)]
     for name, value in flags.items():
         command += ["--" + name.replace("_", "-"), str(value)]
@@ -44,7 +46,7 @@ def load(mode, port, **flags):
 
 
 def properties(data, port, controller_port, extra):
-    """One server.properties for both brokers: the keys are Kafka's."""
+    """Returns the text of a server.properties that works for both brokers."""
     lines = {
         "process.roles": "broker,controller",
         "node.id": 1,
@@ -65,7 +67,7 @@ def properties(data, port, controller_port, extra):
 
 
 class Server:
-    """A server's process. `start` may be called again after `stop` or `kill`: the data stays until `remove`."""
+    """Controls a server process. start() may be called again after kill(), and the data stays until remove()."""
 
     name = ""
 
@@ -90,13 +92,16 @@ class Server:
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
     def prepare(self):
-        """What comes before the first start and isn't part of it."""
+        """Does the setup that precedes the first start and must not be timed."""
 
     def command(self):
         raise NotImplementedError
 
     def start(self, topic=None, partition=0):
-        """Starts and returns the seconds from exec to the first request served (with a topic: a Produce to it)."""
+        """Starts the server and returns the seconds from exec to the first successful request.
+
+        That request is a Produce request to `topic` if a topic is given, and otherwise a Metadata request.
+        """
         flags = ["--topic", topic, "--partition", str(partition)] if topic else []
         first = subprocess.Popen([str(LOAD), "first", "--port", str(self.port), *flags], stdout=subprocess.PIPE,
                                  stderr=subprocess.PIPE, text=True)
@@ -168,7 +173,7 @@ def class_path():
 
 
 def java_of_apache(*arguments):
-    """The command of Apache's own start script: 1 GB of heap, G1."""
+    """Returns a java command with the options of Apache Kafka's start script: a heap of 1 GB and G1."""
     return ["java", "-server", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
             "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15",
             "-Djava.awt.headless=true", "-cp", class_path(),
@@ -176,7 +181,7 @@ def java_of_apache(*arguments):
 
 
 class Apache(Broker):
-    """Apache Kafka 4.3.1 as its own start script runs it."""
+    """Runs Apache Kafka 4.3.1 with the JVM options of its own start script."""
 
     name = "apache"
 
@@ -193,7 +198,7 @@ class Apache(Broker):
 
 
 class Bare(Server):
-    """The least that a server can do: see bare.h. It makes no topics."""
+    """Runs the minimal server of bare.h, which has no topics."""
 
     name = "bare"
     record_bytes = 1024
@@ -211,7 +216,7 @@ class Bare(Server):
 
 
 def raise_file_limit():
-    """10,000 partitions are 30,000 files."""
+    """Raises the limit on open files to the maximum, because 10,000 partitions have 30,000 files."""
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
 

@@ -7,14 +7,15 @@
 namespace dohle::bench {
 namespace {
 
-constexpr size_t kBatchOverhead = 12;  // base offset and length, which the length doesn't count
-constexpr size_t kCrcAt = 17;          // in a batch
-constexpr size_t kCrcCoversFrom = 21;  // the attributes and all that follows
+// The base offset and the length field, which a batch's length excludes.
+constexpr size_t kBatchOverhead = 12;
+constexpr size_t kCrcAt = 17;          // The position of the CRC in a batch.
+constexpr size_t kCrcCoversFrom = 21;  // The CRC covers the attributes and everything after them.
 constexpr size_t kLastOffsetDeltaAt = 23;
 constexpr size_t kBatchHeader = 61;
 constexpr std::string_view kClientId = "dohle-load";
 
-// Header v2.
+// Starts a request with a placeholder for its size, followed by a version 2 header.
 Writer Begin(int16_t api_key, int16_t version) {
   Writer w;
   w.I32(0);
@@ -33,7 +34,7 @@ std::string End(Writer& w) {
   return bytes;
 }
 
-// Past the response's header v1.
+// Returns a reader that is positioned after the response's version 1 header.
 Reader Body(std::string_view frame) {
   Reader r(frame);
   r.I32();
@@ -48,7 +49,7 @@ std::string Record(int value_bytes, int offset_delta) {
   body.Varint(offset_delta);
   body.Varint(-1);
   body.Varint(value_bytes);
-  // No two records alike, and nothing that would compress to nothing.
+  // Pseudo-random values make the records of a batch distinct and hard to compress.
   uint32_t state = static_cast<uint32_t>(offset_delta) * 2654435761U + 12345;
   std::string value(static_cast<size_t>(value_bytes), '\0');
   for (char& c : value) {
@@ -177,7 +178,7 @@ std::string RecordBatchOfSize(size_t batch_bytes, int value_bytes, int64_t now_m
 Request ProduceRequest(std::string_view topic, int32_t partition, int16_t acks, std::string_view batch) {
   Request request;
   Writer w = Begin(0, 9);
-  w.UVarint(0);  // no transactional id
+  w.UVarint(0);  // The transactional id is null.
   w.I16(acks);
   w.I32(30'000);
   w.UVarint(2);
@@ -198,12 +199,12 @@ Request FetchRequest(std::string_view topic, int32_t partition, int64_t offset, 
   Request request;
   Writer w = Begin(1, 12);
   w.I32(-1);
-  w.I32(0);  // never waits: at the end the reader starts again
+  w.I32(0);  // The maximum wait is 0, because the load restarts at offset 0 when it reaches the end.
   w.I32(1);
   w.I32(max_bytes);
   w.I8(0);
   w.I32(0);
-  w.I32(-1);  // no session
+  w.I32(-1);  // This session epoch requests no fetch session.
   w.UVarint(2);
   w.CompactString(topic);
   w.UVarint(2);
@@ -302,9 +303,10 @@ FetchAnswer ParseFetch(std::string_view frame) {
   r.UVarint();
   r.I32();
   answer.error = r.I16();
-  r.Bytes(24);                                            // high watermark, last stable offset, log start
-  if (const uint64_t aborted = r.UVarint(); aborted > 1)  // null or empty unless there are transactions
-    answer.error = kNoAnswer;
+  // Skip the high watermark, the last stable offset and the log start offset.
+  r.Bytes(24);
+  // The list of aborted transactions must be null or empty, because this parser cannot skip its entries.
+  if (const uint64_t aborted = r.UVarint(); aborted > 1) answer.error = kNoAnswer;
   r.I32();
   const uint64_t length = r.UVarint();
   answer.records = r.Bytes(length == 0 ? 0 : length - 1);

@@ -1,6 +1,6 @@
-// The few requests that the load generator sends, encoded by hand: on purpose not with lib/kafka, so that a
-// fault of the codec can't hide here. All flexible versions (KIP-482). Lengths exclude nothing: every request
-// begins with its four bytes of size.
+// Encodes the few requests that the load generator sends, and parses their responses. This code deliberately
+// does not use lib/kafka, so that a bug in that codec cannot go unnoticed by affecting both sides. All
+// requests use flexible versions (KIP-482) and start with their four-byte size.
 #pragma once
 
 #include <cstddef>
@@ -10,10 +10,10 @@
 
 namespace dohle::bench {
 
-// Where the correlation id stands in every request: after size, API key and version.
+// The position of the correlation id in every request, after the size, the API key and the version.
 inline constexpr size_t kCorrelationAt = 8;
 
-// Big-endian and varint output.
+// Appends big-endian integers, varints and strings to a buffer.
 class Writer {
  public:
   void I8(int8_t v) { out_.push_back(static_cast<char>(v)); }
@@ -37,11 +37,12 @@ class Writer {
   std::string out_;
 };
 
-// Overwrites at `at`, big-endian.
+// These functions overwrite the bytes at position `at` with a big-endian integer. The bytes must exist.
 void PutI32(std::string& bytes, size_t at, int32_t v);
 void PutI64(std::string& bytes, size_t at, int64_t v);
 
-// Bounded input: past the end it gives zeros and `ok()` turns false.
+// Reads the encodings of Writer from a buffer, which must outlive this object. A read past the end returns
+// zero or an empty view, and makes ok() return false.
 class Reader {
  public:
   explicit Reader(std::string_view in) : in_(in) {}
@@ -51,7 +52,7 @@ class Reader {
   int64_t I64() { return static_cast<int64_t>(BigEndian(8)); }
   uint64_t UVarint();
   std::string_view Bytes(size_t n);
-  std::string_view CompactString();  // null reads as empty
+  std::string_view CompactString();  // A null string is returned as empty.
   void SkipTags();
 
   bool ok() const { return ok_; }
@@ -64,28 +65,34 @@ class Reader {
   bool ok_ = true;
 };
 
-// One uncompressed record batch v2 of `records` records with values of `value_bytes` and no keys, stamped
-// `now_ms`.
+// Returns an uncompressed version 2 record batch with `records` records. Each has no key, a value of
+// `value_bytes` bytes, and the timestamp `now_ms`.
 std::string RecordBatch(int records, int value_bytes, int64_t now_ms);
-// As many records as fit into `batch_bytes`; at least one.
+// Returns such a batch with as many records as fit into `batch_bytes`, but with at least one.
 std::string RecordBatchOfSize(size_t batch_bytes, int value_bytes, int64_t now_ms);
 
-// A request and the places in it that change from one sending to the next.
+// An encoded request, with the positions of the fields that the caller can change before it is sent again.
 struct Request {
   std::string bytes;
   size_t partition_at = 0;
-  size_t offset_at = 0;  // Fetch only
+  size_t offset_at = 0;  // It is set only for Fetch.
 };
 
-Request ProduceRequest(std::string_view topic, int32_t partition, int16_t acks,
-                       std::string_view batch);                                                      // v9
-Request FetchRequest(std::string_view topic, int32_t partition, int64_t offset, int32_t max_bytes);  // v12
-Request CreateTopicRequest(std::string_view topic, int32_t partitions);                              // v7
-Request DeleteTopicRequest(std::string_view topic);                                                  // v6
-Request MetadataRequest(std::string_view topic);  // v12; of no topic when `topic` is empty
+// Returns a Produce v9 request with one batch for one partition.
+Request ProduceRequest(std::string_view topic, int32_t partition, int16_t acks, std::string_view batch);
+// Returns a Fetch v12 request for one partition, which uses no fetch session and does not wait for records.
+Request FetchRequest(std::string_view topic, int32_t partition, int64_t offset, int32_t max_bytes);
+// Returns a CreateTopics v7 request for one topic with a replication factor of 1.
+Request CreateTopicRequest(std::string_view topic, int32_t partitions);
+// Returns a DeleteTopics v6 request for one topic.
+Request DeleteTopicRequest(std::string_view topic);
+// Returns a Metadata v12 request for one topic, or for no topic if `topic` is empty.
+Request MetadataRequest(std::string_view topic);
 
-// What the responses say. `frame` is without the size. kNoAnswer when it isn't such a response.
+// The error code that the parsers below report for a malformed or truncated response.
 inline constexpr int16_t kNoAnswer = 32767;
+// These functions return the Kafka error code of the first partition or topic in a response. Here and below,
+// `frame` is the response without its size prefix.
 int16_t ProduceError(std::string_view frame);
 int16_t CreateTopicError(std::string_view frame);
 int16_t DeleteTopicError(std::string_view frame);
@@ -93,16 +100,18 @@ int16_t DeleteTopicError(std::string_view frame);
 struct FetchAnswer {
   int16_t error = kNoAnswer;
   std::string_view records;
-  int64_t next_offset = -1;  // after the last whole batch in `records`; -1 if there is none
+  int64_t next_offset = -1;  // The offset after the last complete batch in `records`, or -1 if there is none.
 };
+// Parses the response to FetchRequest(). The result's `records` point into `frame`.
 FetchAnswer ParseFetch(std::string_view frame);
 
 struct MetadataAnswer {
   int16_t error = kNoAnswer;
   size_t brokers = 0;
-  size_t partitions = 0;  // of the topic asked for
-  size_t leaderless = 0;  // of these, or still led by `gone`
+  size_t partitions = 0;  // The number of partitions of the requested topic.
+  size_t leaderless = 0;  // The number of those partitions that have no leader or are led by `gone`.
 };
+// Parses the response to MetadataRequest(). `gone` is the id of a broker that does not count as a leader.
 MetadataAnswer ParseMetadata(std::string_view frame, int32_t gone = -1);
 
 }  // namespace dohle::bench

@@ -10,7 +10,7 @@ constexpr int16_t kUnknownTopicOrPartition = 3;
 constexpr int16_t kLeaderNotAvailable = 5;
 constexpr int16_t kNotLeaderOrFollower = 6;
 
-// What a topic answers in its first moments.
+// Returns whether the error is one that a newly created topic reports temporarily.
 bool Passes(int16_t error) {
   return error == kUnknownTopicOrPartition || error == kLeaderNotAvailable || error == kNotLeaderOrFollower;
 }

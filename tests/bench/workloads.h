@@ -1,4 +1,4 @@
-// What the modes of the load generator send.
+// The workloads of the load generator. Each calls Die() if a response has an error that is not transient.
 #pragma once
 
 #include <cstdint>
@@ -9,12 +9,12 @@
 
 namespace dohle::bench {
 
-// The same batch again and again; connection i writes to partition i modulo `partitions`.
+// Produces the same batch repeatedly. Connection i writes to partition i modulo `partitions`.
 class ProduceLoad : public Workload {
  public:
   ProduceLoad(const std::string& topic, int32_t partitions, int16_t acks, const std::string& batch,
               size_t connections);
-  // From now on each request goes to the next partition instead.
+  // Makes all further requests go to the partitions in turn, regardless of their connection.
   void Spread() { spread_ = true; }
 
   std::string& Next(size_t connection) override;
@@ -29,7 +29,7 @@ class ProduceLoad : public Workload {
   bool spread_ = false;
 };
 
-// Reads partition i modulo `partitions` from the start to the end, and again.
+// Reads partitions from start to end repeatedly. Connection i reads partition i modulo `partitions`.
 class FetchLoad : public Workload {
  public:
   FetchLoad(const std::string& topic, int32_t partitions, int32_t max_bytes, size_t connections);
@@ -41,15 +41,15 @@ class FetchLoad : public Workload {
   std::vector<Request> requests_;
 };
 
-// Creates topics `prefix`-0, -1, …, each with so many partitions; ends the program's measuring by `count`
-// topics.
+// Creates the topics `prefix`-0, `prefix`-1 and so on, each with `partitions` partitions.
 class CreateTopicsLoad : public Workload {
  public:
   CreateTopicsLoad(std::string prefix, int32_t partitions)
       : prefix_(std::move(prefix)), partitions_(partitions) {}
 
   std::string& Next(size_t connection) override;
-  int64_t OnAnswer(size_t connection, std::string_view frame) override;  // 1 "byte" a topic
+  // Counts each topic as one byte, so that Plan::bytes sets the number of topics.
+  int64_t OnAnswer(size_t connection, std::string_view frame) override;
 
  private:
   std::string prefix_;
