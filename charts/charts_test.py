@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""The charts hold together without Helm: copies are equal to their originals, versions to the project's, values to their schema.
+"""Checks without Helm that the charts agree with their sources, the project's version and their schemas.
 
-tests/e2e runs the rest, with Helm and a real API server."""
+tests/e2e has the checks that need Helm and a real API server.
+"""
 
 import importlib.machinery
 import importlib.util
@@ -22,7 +23,7 @@ _loader.exec_module(generate)
 
 
 def fields_of_spec(crd):
-    """The names of a CRD's fields below spec, by the indentation of what dohle-crd writes."""
+    """Returns the field names directly below a CRD's spec, by following the YAML's indentation."""
     lines = (ROOT / f"manifests/crds/{crd}.dohle.dev.yaml").read_text().splitlines()
 
     def indent(at):
@@ -63,7 +64,7 @@ class Charts(unittest.TestCase):
             self.assertIs(schema["additionalProperties"], False)
 
     def test_the_cluster_chart_knows_the_fields(self):
-        """Helm applies without asking the API server about unknown fields: a misspelt one would be lost without a word."""
+        """The chart's schema must list the fields, because Helm would silently drop a misspelled one."""
         schema = json.loads((ROOT / "charts/dohle-cluster/values.schema.json").read_text())["properties"]
         self.assertEqual(set(schema["spec"]["properties"]), fields_of_spec("clusters"))
         self.assertEqual(set(schema["topics"]["additionalProperties"]["properties"]),

@@ -25,14 +25,14 @@ OPTION = re.compile(r"(?<![\w-])(--?[a-z][a-z-]*)(?=((?:, --[a-z-]+)? [A-Z])?)")
 
 @dataclasses.dataclass
 class Entry:
-    """A usage line or an option. `details` holds the indented entries below it. Plain text has no `term`."""
+    """Holds a usage line or an option. `details` has the indented entries below it. Plain text has no `term`."""
     term: str
     description: str
     details: list = dataclasses.field(default_factory=list)
 
 
 class Help:
-    """The parsed --help output of one program."""
+    """Runs a program with --help and parses the output."""
 
     def __init__(self, binary):
         self.program = pathlib.Path(binary).name

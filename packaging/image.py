@@ -29,12 +29,15 @@ CERTIFICATES = pathlib.Path("/etc/ssl/certs/ca-certificates.crt")
 
 @dataclasses.dataclass(frozen=True)
 class Program:
-    """The settings of one image. The Containerfile repeats them, and tests/install checks that both agree."""
+    """Holds the settings of one image.
+
+    The Containerfile repeats them, and tests/install checks that both agree.
+    """
     name: str
     max_bytes: int
     ports: tuple
-    arguments: tuple = ()  # These are the default arguments of the program.
-    data: str = "/"  # This is the working directory. Any directory other than / is also a volume.
+    arguments: tuple = ()  # The default arguments of the program.
+    data: str = "/"  # The working directory. Any directory other than / is also a volume.
     files: dict = dataclasses.field(default_factory=dict)  # Maps paths in the image to files in the repository.
 
     @property
