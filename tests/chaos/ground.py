@@ -86,7 +86,5 @@ class ChaosGround(Ground):
 
 
 def combined_nodes(kinds, count):
-    """Describes `count` nodes that are brokers and controllers, and that take their kinds from `kinds` in
-    turn.
-    """
+    """Describes `count` nodes with both roles, which take their kinds from `kinds` in turn."""
     return {i + 1: (kind, BOTH) for i, kind in zip(range(count), itertools.cycle(kinds))}

@@ -56,9 +56,7 @@ def test_install_leases(world):
 
 
 def test_install_monitoring(world):
-    """The chart renders the monitoring objects if they are enabled, or if the Prometheus operator's API
-    exists.
-    """
+    """The chart renders the monitoring objects if they are enabled, or if their API exists."""
     def kinds(*arguments):
         text = world.helm("template", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--show-only", "templates/monitoring.yaml", *arguments)
         return {line.removeprefix("kind: ") for line in text.splitlines() if line.startswith("kind: ")}

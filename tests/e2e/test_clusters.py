@@ -179,8 +179,7 @@ def test_cluster_racks(world):
 
 
 def give_balancers(world, namespace, pool):
-    """Acts as a cloud controller and assigns addresses from `pool` to the LoadBalancer Services that lack
-    one.
+    """Assigns addresses from `pool` to new LoadBalancer Services, as a cloud controller would.
 
     Returns {Service name: address}.
     """

@@ -127,9 +127,7 @@ def test_fault_leader_hangs(world, leader):
 
 
 def test_fault_api_server_restarts(world, leader):
-    """Clients are not affected by a restart of the API server, and the operator reconnects without
-    restarting.
-    """
+    """A restart of the API server does not affect clients, and the operator reconnects without a restart."""
     producing = Producing(world, "without-api")
     broker, operators = world.broker_pod(), world.operator_pods()
     world.lab.restart("kube-apiserver", "KILL")

@@ -67,7 +67,7 @@ def test_quickstart_client_in_a_pod(world):
 
 @pytest.mark.story
 class TestClicks:
-    """The broker's metrics count the records that the external client has produced."""
+    """Checks that the broker's metrics count the records that the external client has produced."""
 
     def test_quickstart_client_outside(self, world):
         world.produce("clicks", [f"from outside {i}" for i in range(100)])

@@ -123,9 +123,7 @@ def three_brokers_afterwards(world, load):
 class TestScaling:
     @pytest.mark.ci
     def test_three_brokers_scaled_out(self, world, load):
-        """The Cluster's autoscaling adds a fourth broker, because the clients produce far more than the
-        target.
-        """
+        """Autoscaling adds a fourth broker, because the clients produce far more than the target."""
         started = time.monotonic()
         autoscaling = {"minBrokers": 3, "maxBrokers": 4, "targetBytesPerSecondPerBroker": "1k", "scaleOutStabilizationSeconds": 5}
         world.patch("cluster", CLUSTER, {"autoscaling": autoscaling}, PLACE)

@@ -36,8 +36,7 @@ class Traffic:
         self._known = {stream.name: 0 for stream in self.streams}
 
     def progress(self, what, forgiven=frozenset()):
-        """Waits until all clients make progress in every partition, and checks their errors since the last
-        call.
+        """Waits until all clients make progress in every partition, and checks their new errors.
 
         Only commits may have failed, and only with a code in RETRIABLE or `forgiven`.
         """

@@ -100,9 +100,7 @@ class World:
                 self.api = None
 
     def cordon_spare_nodes(self):
-        """Keeps new Pods on the first two nodes, so that a test can stop another node without harming shared
-        Pods.
-        """
+        """Keeps new Pods on the first two nodes, so that stopping another node harms no shared Pod."""
         if spare := self.lab.nodes[2:]:
             self.kubectl("cordon", *spare)
 
@@ -192,8 +190,9 @@ class World:
         eventually(lambda: self.api.get(kind, name, namespace) is None, f"{kind}/{name} is deleted", timeout_s)
 
     def event(self, about, reason_part, namespace=NAMESPACE, timeout_s=deadlines.CHANGE_SEEN):
-        """Waits for an operator event about the object `about` whose reason contains `reason_part`, and
-        returns it.
+        """Waits for an operator event about an object, and returns it.
+
+        `about` is the object's name. The event's reason must contain `reason_part`.
         """
         def look():
             return [e for e in self.api.list("events", namespace) if e["regarding"].get("name") == about

@@ -81,9 +81,7 @@ class Process:
 
     @property
     def pid(self):
-        """Returns the command's process id, by following the children from bubblewrap through its init
-        process.
-        """
+        """Returns the process id of the command, which is the child of bubblewrap's init process."""
         def first_child(pid):
             self.check_running()
             return pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().partition(" ")[0]

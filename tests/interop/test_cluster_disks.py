@@ -63,8 +63,9 @@ def _metadata_version(ground):
 
 
 def test_one_fails_after_an_upgrade(testbed):
-    """A directory fails after a live upgrade from a metadata.version without directory assignments (before
-    3.7-IV2).
+    """A log directory fails after a live upgrade of metadata.version.
+
+    The cluster starts at a level without directory assignments, which were added in 3.7-IV2.
     """
     ground, disk = _ground(testbed, 3)
     ground.cluster.release = "3.6"

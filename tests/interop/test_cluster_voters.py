@@ -1,6 +1,4 @@
-"""Tests the upgrade from kraft.version 0 to 1, and controllers that join the quorum automatically, under
-load.
-"""
+"""Tests the upgrade from kraft.version 0 to 1 and the automatic joining of controllers, under load."""
 
 import re
 import shutil

@@ -87,9 +87,7 @@ def test_dohle_then_apache(testbed, ending):
 
 
 def _pass_around(testbed, first, second, ending):
-    """Starts a broker of the kind `first`, passes its directory to one of the kind `second`, and passes it
-    back.
-    """
+    """Passes a log directory from a broker of the kind `first` to one of the kind `second`, and back."""
     name, kill = f"{first}_then_{second}_{ending}", ending == "killed"
     one = testbed.new_broker(f"exchange-{name}", kind=first)
     two = testbed.new_broker(f"exchange-{name}-second", kind=second)

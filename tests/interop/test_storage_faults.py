@@ -138,9 +138,7 @@ def _created(broker, topic):
 # ---- The directory of the metadata log
 
 def test_metadata_log_fails(testbed):
-    """A broker whose metadata log fails cannot learn of new leaders, so it exits for its supervisor to
-    restart it.
-    """
+    """A broker exits when its metadata log fails, because it could no longer learn of new leaders."""
     broker = new_broker(testbed, "metadata-log")
     disk = Disk(broker)
     broker.start()

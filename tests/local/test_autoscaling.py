@@ -46,8 +46,9 @@ def new_partitions_used(world, name):
 
 
 def test_autoscaling_strict(shared_world):
-    """A non-empty topic with a strict key order does not grow, and its status reports the partitions it
-    needs.
+    """A topic with records and a strict key order does not grow.
+
+    Its status reports how many partitions the load needs.
     """
     world = shared_world
     load = _load(world, "ordered", BURST)

@@ -1,6 +1,4 @@
-"""Tests Topics whose spec.bootstrapServers names a Dohle or Apache Kafka cluster that the operator does not
-run.
-"""
+"""Tests Topics whose spec.bootstrapServers names an external Dohle or Apache Kafka cluster."""
 
 import contextlib
 import itertools

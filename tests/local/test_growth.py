@@ -1,5 +1,4 @@
-"""Tests that consumer groups with default settings read every record of the partitions that the operator
-adds.
+"""Tests that groups with default settings read every record of the partitions that the operator adds.
 
 By default, a consumer starts at the end of a partition that has no committed offset, and it looks for new
 partitions only every five minutes. The scenarios therefore produce to the new partitions first. To avoid the

@@ -175,7 +175,8 @@ class Run:
         pid = self.world.signal_broker(self.rng.choice([signal.SIGTERM, signal.SIGKILL]), broker=broker)
         eventually(lambda: self.world.broker_pid(broker=broker) not in (None, pid), "the broker starts again", LONG)
         eventually(lambda: scrape(*self.pages), "all brokers serve metrics", LONG)
-        # As in Apache Kafka, a crash of the only replica can bring back deleted records, because the log start offset is saved periodically.
+        # As in Apache Kafka, a crash of the only replica can bring back deleted records, because the log
+        # start offset is saved periodically.
         if self.brokers == 1:
             for partition, start in enumerate(self.ledger.call("start_offsets", "plain", 3)):
                 self.ledger.starts["plain", partition] = start

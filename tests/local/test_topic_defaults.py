@@ -34,9 +34,7 @@ def _await_replicas(world, name, count):
 
 
 def test_topic_defaults_created_with_the_cluster(world):
-    """A Topic that is applied together with its Cluster gets three replicas, even if one broker is ready
-    first.
-    """
+    """A Topic that is applied with its Cluster gets three replicas, even if one broker is ready first."""
     equal(3, world.get("Topic", "orders")["status"]["replicas"], "the number of replicas when the Topic is first Ready")
     _await_replicas(world, "orders", 3)
     _apply(world, "guest", bootstrapServers=world.bootstrap)

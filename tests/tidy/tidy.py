@@ -1,6 +1,4 @@
-"""Implements the rules in tests/tidy/rules as functions from sources to findings, with only the standard
-library.
-"""
+"""Implements the rules in tests/tidy/rules. It uses only the standard library."""
 
 import configparser
 import functools

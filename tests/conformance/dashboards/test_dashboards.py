@@ -151,9 +151,7 @@ def has_data(prometheus, expression, positive=False):
 
 
 def expression_of(name, labels):
-    """Returns a typical panel query, which selects one cluster, groups by `labels` and applies rate() to
-    counters.
-    """
+    """Returns a typical panel query for one cluster, grouped by `labels` and with rate() for counters."""
     selector = ", ".join(['namespace="kafka"', 'strimzi_io_cluster="one"', *(f'{label}!=""' for label in labels)])
     series = f"{name}{{{selector}}}"
     if name.endswith("_total"):
@@ -230,9 +228,7 @@ def operator(port, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def operator_prometheus(operator, port, tmp_path_factory):
-    """Yields a Prometheus with Dohle's rules that has scraped the operator and its broker during some
-    traffic.
-    """
+    """Yields a Prometheus with Dohle's rules that has scraped the operator and its broker under load."""
     broker = operator.find("Pod", f"{CLUSTER}-broker-0")["status"]["podIP"]
     targets = [Target(operator.address, honor_labels=True),
                Target(f"{broker}:9404", {"namespace": "default", "dohle_cluster": CLUSTER, "dohle_broker": "0"})]

@@ -1,1 +1,1 @@
-"""The scenario suites share this package. It runs brokers, installs client libraries and provides assertions."""
+"""Runs brokers, installs client libraries and provides assertions for all scenario suites."""

@@ -87,9 +87,7 @@ class Node:
         return [pathlib.Path(path) for path in self.overrides.get("log.dirs", str(self.data)).split(",")]
 
     def partition_directory(self, topic, partition):
-        """Returns the directory of the node's replica, or its path in the first log directory if there is
-        none.
-        """
+        """Returns the replica's directory, or its path in the first log directory if none exists."""
         places = [path / f"{topic}-{partition}" for path in self.log_dirs]
         return next((place for place in places if place.is_dir()), places[0])
 

@@ -79,8 +79,7 @@ class ClusterState:
         return self._cluster.nodes.get(self.partitions(topic)[partition].leader)
 
     def whole(self, topics=()):
-        """Returns True if every serving broker reports a leader, a full ISR and no offline replica for each
-        partition.
+        """Returns True if every serving broker reports all partitions as online and fully in sync.
 
         Otherwise it raises a Failure that names the partition, so that a timeout in eventually() shows the
         cause.

@@ -1,8 +1,8 @@
 """Compares the histories that stream clients print with the final contents of the logs.
 
-The checks detect acknowledged records that were lost, duplicated or reordered records, records that were
-never sent, reads that contradict the log, records that a consumer skipped, and committed offsets that moved
-backwards. "Streams" in tests/interop/clients/README.md describes the output of a stream client.
+The checks detect lost records, duplicated or reordered records, records that were never sent, reads that
+contradict the log, records that a consumer skipped, and committed offsets that moved backwards. "Streams" in
+tests/interop/clients/README.md describes the output of a stream client.
 """
 
 import collections
@@ -27,9 +27,7 @@ class Stream:
         self._seen, self._counts = 0, collections.Counter()
 
     def count(self, word, partition=None):
-        """Returns the number of output lines so far that start with `word`, optionally only for one
-        partition.
-        """
+        """Counts the output lines so far that start with `word`, optionally for one partition."""
         lines = self.child.lines
         end = len(lines)
         for line in lines[self._seen:end]:
@@ -40,8 +38,9 @@ class Stream:
         return self._counts[word] if partition is None else self._counts[word, str(partition)]
 
     def await_progress(self, what, timeout_s=60):
-        """Waits until every partition has acknowledged more records and, with a group, has more reads and
-        commits.
+        """Waits for new acknowledgements in every partition.
+
+        With a group, it also waits for new reads and commits.
         """
         goals = [("acked", 10), ("read", 10), ("committed", 1)] if self.group else [("acked", 10)]
         wanted = {(word, p): self.count(word, p) + more for word, more in goals for p in range(self.partitions)}

@@ -63,7 +63,10 @@ class HugeRequests:
     """Builds requests as bytes without the length prefix, ready for wire.Connection.send()."""
 
     def __init__(self, protocol, names, for_controller=False):
-        """`for_controller` selects the controller listener's meaning of Fetch, which reads the metadata log."""
+        """Creates a generator.
+
+        With `for_controller`, Fetch reads the metadata log, as on a controller listener.
+        """
         self._protocol, self._names, self._for_controller = protocol, names, for_controller
         self._batch = wire.batch([wire.record(0, b"key", b"value")], timestamp=-1)
 

@@ -84,9 +84,7 @@ class LocalOperator:
 
     @property
     def address(self):
-        """Returns the host:port of the operator's HTTP server, and waits for the server to start if
-        necessary.
-        """
+        """Returns the host:port of the operator's HTTP server, once that server has started."""
         path = self.directory / ".dohle/http-address"
         return eventually(lambda: path.exists() and path.read_text(), f"the operator starts its HTTP server\n{self.log_tail()}")
 

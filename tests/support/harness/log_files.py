@@ -30,8 +30,7 @@ def below(directory, high_watermark, start):
 
 
 def check_equal_below(directories, high_watermark, what):
-    """Checks that all replicas hold the same batches below the high watermark, and returns their size in
-    bytes.
+    """Checks that all replicas are identical below the high watermark, and returns the bytes compared.
 
     `directories` maps the name of each replica to its partition directory. The comparison starts at the first
     offset that all replicas still have.

@@ -69,7 +69,8 @@ def main():
     for number, codec in enumerate(itertools.cycle(["none", "gzip", "snappy", "lz4", "zstd"])):
         if select.select([sys.stdin], [], [], 1)[0]:
             return
-        # Each round has its own process, because an assertion in librdkafka's admin client can fail while brokers are unreachable.
+        # Each round has its own process, because an assertion in librdkafka's admin client can fail while
+        # brokers are unreachable.
         process = multiprocessing.get_context("fork").Process(target=run_round, args=(number, codec))
         process.start()
         process.join()

@@ -112,9 +112,7 @@ class Clients:
         thread.join()
 
     def _administer(self, request):
-        """Retries an admin request with a new client each time, because librdkafka keeps asking a former
-        leader.
-        """
+        """Retries an admin request with new clients, because librdkafka keeps asking a former leader."""
         def attempt():
             admin = AdminClient(self.config)
             for future in request(admin).values():
