@@ -151,8 +151,9 @@ int Main(int argc, char** argv, char** variables) {
   SetUpLog(config->config.dohle);
   for (const std::string& warning : config->warnings) log::Warning("config", "{}", warning);
   const server::DohleConfig& own = config->config.dohle;
-  env::PosixEnv posix(
-      {.event_loops = own.event_loops, .io_threads = own.io_threads > 0 ? own.io_threads : 8});
+  env::PosixEnv posix({.event_loops = own.event_loops,
+                       .io_threads = own.io_threads > 0 ? own.io_threads : 8,
+                       .background_loop = true});
   if (serve) return Serve(posix, std::move(*config));
   Status done = line->command == CommandLine::Command::kStorageFormat
                     ? RunStorageFormat(posix.env(), *line, config->config, env::LocalHostName())

@@ -265,6 +265,10 @@ env::Task<kafka::DescribeGroupsResponse> GroupCoordinator::DescribeGroups(
   }
   const GroupsByPartition by_partition =
       co_await DistinctByPartition(std::move(group_ids), partition_count());
+  // The vector must not grow later, because that would happen in the lane of a shard.
+  size_t group_count = 0;
+  for (const auto& entry : by_partition) group_count += entry.second.size();
+  response.groups.reserve(group_count);
   size_t member_bytes = 0;
   for (const auto& entry : by_partition) {
     const std::vector<std::string_view>& ids = entry.second;

@@ -4,8 +4,8 @@ add_subdirectory(handlers)
 
 # The listeners, the connections and the dispatcher. The handlers of the APIs are in handlers/.
 dohle_library(broker_connections
-  SRCS client_connection.cc connection_quotas.cc connection_rate.cc dispatcher.cc error_mapping.cc eviction_policy.cc
-       fetch_session.cc fetch_session_use.cc frame_reader.cc kafka_server.cc memory_account.cc memory_budget.cc request_context.cc
+  SRCS background_dispatch.cc client_connection.cc connection_quotas.cc connection_rate.cc dispatcher.cc error_mapping.cc
+       eviction_policy.cc fetch_session.cc fetch_session_use.cc frame_reader.cc kafka_server.cc memory_account.cc memory_budget.cc request_context.cc
   DEPS kafka env broker_metrics broker_replica)
 
 dohle_test(broker_connections_test

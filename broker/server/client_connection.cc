@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "broker/server/background_dispatch.h"
 #include "broker/server/limits.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
@@ -57,12 +58,16 @@ ClientConnection::ClientConnection(std::unique_ptr<env::Connection> stream, std:
                                                                   : options.max_idle_time),
       metrics_(*options.metrics),
       answers_waiting_(*options.answers_waiting),
+      background_(options.background),
       memory_(options.budget, stream_->peer().host, stream_->executor()),
       frames_(*stream_, options.max_frame_bytes, memory_, std::move(received)) {
   info_.client_host = stream_->peer().host;
   info_.client_address = "/" + info_.client_host;
   info_.listener_name = options.listener_name;
-  info_.memory = &memory_;
+  info_.charge_memory = [this](int64_t bytes) {
+    memory_.Adjust(bytes);
+    return !memory_.must_not_keep_memory();
+  };
   info_.mark_as_node = [this, budget = options.node_budget] {
     is_node_ = true;
     memory_.MoveTo(budget);
@@ -243,7 +248,11 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
 }
 
 env::Task<void> ClientConnection::Answer(std::shared_ptr<ClientConnection> self, Exchange* exchange) {
-  exchange->answer = co_await dispatcher_.Dispatch(exchange->context, exchange->frame.bytes());
+  if (background_ != nullptr && BelongsInBackground(exchange->frame.bytes())) {
+    exchange->answer = co_await DispatchInBackground(*background_, dispatcher_, exchange->context, memory_);
+  } else {
+    exchange->answer = co_await dispatcher_.Dispatch(exchange->context, exchange->frame.bytes());
+  }
   exchange->done = true;
   last_active_ = stream_->executor().clock().Now();
   exchange->done_at = last_active_;

@@ -49,6 +49,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
     std::shared_ptr<MemoryBudget> node_budget;
     // The value of connections.max.idle.ms. A negative value means no limit.
     absl::Duration max_idle_time;
+    // The executor that serves large requests. If it is null, the executor of the connection serves them.
+    env::Executor* background;
   };
 
   // `received` holds bytes that the caller has already read from `stream`. `dispatcher` and `services` must
@@ -123,6 +125,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   const absl::Duration max_idle_time_;
   const ListenerMetrics& metrics_;
   std::atomic<int64_t>& answers_waiting_;
+  env::Executor* const background_;
   MemoryAccount memory_;  // It must outlive the frames and exchanges below.
   FrameReader frames_;
   ConnectionInfo info_;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/server/kafka_server.h"
+#include "broker/server/large_requests.h"
 #include "broker/server/limits.h"
 #include "broker/server/services.h"
 #include "lib/env/one_shot.h"
@@ -34,10 +35,13 @@ constexpr absl::Duration kPatience = absl::Seconds(20);
 //  - "late X" waits for gate X, allows the next request to start, and then waits for the gate "end".
 //  - "soon X" opens gate X as soon as the connection yields to the event loop.
 //  - "work" keeps the event loop busy for a short time.
+//  - "spin X" keeps its thread busy until gate X opens.
+//  - "charge" charges 1 MiB of memory, allows the next request to start, and responds when gate "end" opens.
 //  - "is X" responds with the state of gate X.
 //  - "records" responds with ranges of a file.
 //  - "quiet" gets no response.
 //  - "bye" closes the connection.
+// Dots at the end of the body are ignored. They make a request large.
 class Gates {
  public:
   // Returns a signal for one waiter. It is set when the gate opens, or immediately if the gate is open.
@@ -123,6 +127,7 @@ kafka::EncodedMessage AnswerWithRecords(int32_t correlation_id) {
 }
 
 env::Task<std::optional<kafka::EncodedMessage>> ServeTest(RequestContext& context, std::string_view body) {
+  body = body.substr(0, body.find('.'));
   const std::string_view verb = body.substr(0, body.find(' '));
   const std::string name(body.substr(std::min(body.size(), verb.size() + 1)));
   if (verb == "quiet") co_return std::nullopt;
@@ -144,6 +149,15 @@ env::Task<std::optional<kafka::EncodedMessage>> ServeTest(RequestContext& contex
     for (const auto began = clock.Now(); clock.Now() - began < absl::Microseconds(100);) {
     }
   }
+  if (verb == "spin") {
+    g_gates->Open("spinning");
+    while (!g_gates->IsOpen(name)) std::this_thread::yield();
+  }
+  if (verb == "charge") {
+    EXPECT_TRUE(context.ChargeMemory(1 << 20));
+    context.AllowNext();
+    co_await g_gates->Waiter("end")->WaitForever();
+  }
   if (verb == "poll") context.AllowNext();
   if (verb == "poll" || verb == "wait") co_await g_gates->Waiter(name)->WaitForever();
   co_return Answer(context.correlation_id, name);
@@ -162,10 +176,14 @@ std::string Request(int32_t correlation_id, std::string_view body) {
   return writer.Finish().bytes;
 }
 
+std::string LargeRequest(int32_t correlation_id, const std::string& body) {
+  return Request(correlation_id, body + std::string(kMinLargeRequestBytes, '.'));
+}
+
 class ClientConnectionTest : public testing::Test {
  protected:
   ClientConnectionTest()
-      : posix_({.event_loops = 2, .io_threads = 1, .own_process = false}),
+      : posix_({.event_loops = 2, .io_threads = 1, .background_loop = true, .own_process = false}),
         dispatcher_({{kafka::ApiKey::kHeartbeat, {3, 3}, {3, 3}, &ServeTest}}) {
     g_gates = &gates_;
     posix_.Start();
@@ -234,6 +252,33 @@ TEST_F(ClientConnectionTest, SendsCopiedAndUncopiedFileRangesCorrectly) {
 TEST_F(ClientConnectionTest, RespondsToSingleRequest) {
   const std::string expected = Answers({{7, "hello"}});
   EXPECT_EQ(Send(Request(7, "echo hello"), expected.size()).get(), expected);
+}
+
+TEST_F(ClientConnectionTest, LargeRequestDoesNotBlockAnyEventLoop) {
+  const std::string expected = Answers({{1, "a"}, {2, "b"}});
+  auto received = Send(LargeRequest(1, "spin a") + Request(2, "echo b"), expected.size());
+  while (!gates_.IsOpen("spinning")) std::this_thread::yield();
+  for (env::Executor* executor : posix_.env().executors) {
+    const auto ran = std::make_shared<std::promise<void>>();
+    executor->Post([ran] { ran->set_value(); });
+    EXPECT_EQ(ran->get_future().wait_for(absl::ToChronoSeconds(kPatience)), std::future_status::ready);
+  }
+  gates_.Open("a");
+  EXPECT_EQ(received.get(), expected);
+}
+
+TEST_F(ClientConnectionTest, LargeRequestCanChargeMemoryAndAllowTheNextRequest) {
+  const std::string expected = Answers({{1, ""}, {2, "started"}});
+  auto received = Send(LargeRequest(1, "charge") + Request(2, "open started"), expected.size());
+  while (!gates_.IsOpen("started")) std::this_thread::yield();
+  EXPECT_GE(server_->request_bytes_in_memory(), 1u << 20);
+  gates_.Open("end");
+  EXPECT_EQ(received.get(), expected);
+  EXPECT_LT(server_->request_bytes_in_memory(), 1u << 20);
+}
+
+TEST_F(ClientConnectionTest, LargeRequestCanCloseTheConnection) {
+  EXPECT_EQ(Send(Request(1, "echo a") + LargeRequest(2, "bye"), 1000).get(), Answers({{1, "a"}}));
 }
 
 TEST_F(ClientConnectionTest, SendsResponsesInRequestOrder) {

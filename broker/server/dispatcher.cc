@@ -27,14 +27,13 @@ std::optional<kafka::EncodedMessage> UnsupportedApiVersions(RequestContext& cont
   return EncodeResponse(context, api.key, 0, response);
 }
 
-// Returns whether a request on a controller listener keeps the quorum or the cluster's membership alive.
+}  // namespace
+
 bool IsNodeTraffic(kafka::ApiKey key) {
   using enum kafka::ApiKey;
   return key == kFetch || key == kFetchSnapshot || key == kVote || key == kBeginQuorumEpoch ||
          key == kBrokerHeartbeat || key == kAlterPartition;
 }
-
-}  // namespace
 
 void RefuseMalformed(RequestContext& context, kafka::ApiKey key, std::string_view reason) {
   log::LimitedWarning("server", "Closing the connection from {}. Its {} request (version {}) is invalid: {}",

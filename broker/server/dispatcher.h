@@ -30,6 +30,9 @@ using ServeFunction = env::Task<std::optional<kafka::EncodedMessage>> (*)(Reques
 // metadata quorum and the requests that brokers send to the active controller.
 enum class ListenerRole { kBroker, kController };
 
+// Returns whether requests of this API keep replication, the quorum or the cluster's membership alive.
+bool IsNodeTraffic(kafka::ApiKey key);
+
 struct ServedApi {
   kafka::ApiKey key;
   kafka::VersionRange versions;  // The versions that are served.

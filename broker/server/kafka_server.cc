@@ -272,7 +272,8 @@ void KafkaServer::Begin(Shard& shard, Newcomer& newcomer) {
                                           &of_listener.answers_waiting,
                                           quotas_.IsExempt(listener) ? inter_broker_budget_ : client_budget_,
                                           node_budget_,
-                                          options_.max_idle_time};
+                                          options_.max_idle_time,
+                                          env_.background_executor};
   auto connection = std::make_shared<ClientConnection>(
       std::move(newcomer.stream), std::move(newcomer.received), *dispatcher_, *services_, options);
   const uint64_t number = shard.accepted++;

@@ -44,6 +44,10 @@ class MemoryAccount {
   // Charges memory that has already been allocated. The charge cannot fail.
   void Charge(size_t bytes);
   void Release(size_t bytes);
+  // Charges a positive number of bytes, or releases a negative one.
+  void Adjust(int64_t bytes) {
+    bytes >= 0 ? Charge(static_cast<size_t>(bytes)) : Release(static_cast<size_t>(-bytes));
+  }
 
   // Tries to charge the whole buffer of a request at once, possibly before its bytes have arrived. The
   // function never waits. It succeeds if the bytes fit into the allowance or into the current charge, or
@@ -71,6 +75,7 @@ class MemoryAccount {
   // Returns the time since the wait started, or zero if the connection is not waiting.
   absl::Duration StalledFor(Wait wait, env::MonotonicTime now) const;
 
+  std::shared_ptr<const MemoryBudget> budget() const { return budget_; }
   size_t used_bytes() const { return used_bytes_; }
   bool waits_for_memory() const { return waits_for_memory_; }
   // Returns whether the budget is above its limit.

@@ -2,7 +2,6 @@
 
 #include "broker/server/frame_reader.h"
 #include "broker/server/limits.h"
-#include "broker/server/memory_account.h"
 #include "lib/base/check.h"
 #include "lib/env/limited_log.h"
 
@@ -21,10 +20,10 @@ std::span<char> RequestContext::Writable(std::string_view part) const {
 }
 
 bool RequestContext::ChargeMemory(size_t bytes) {
-  if (connection.memory == nullptr) return true;
-  connection.memory->Charge(bytes);
+  if (bytes == 0 || !connection.charge_memory) return true;
+  const bool available = connection.charge_memory(static_cast<int64_t>(bytes));
   charged_bytes_ += bytes;
-  if (bytes <= kMemoryAllowanceBytes || !connection.memory->must_not_keep_memory()) return true;
+  if (bytes <= kMemoryAllowanceBytes || available) return true;
   log::LimitedWarning("server",
                       "Closing the connection from {}. Its request needs {} more bytes, but the memory for "
                       "requests (queued.max.request.bytes) is exhausted.",
@@ -35,7 +34,7 @@ bool RequestContext::ChargeMemory(size_t bytes) {
 }
 
 void RequestContext::ReleaseMemory() {
-  if (charged_bytes_ > 0) connection.memory->Release(std::exchange(charged_bytes_, 0));
+  if (charged_bytes_ > 0) connection.charge_memory(-static_cast<int64_t>(std::exchange(charged_bytes_, 0)));
 }
 
 void RequestContext::FreeFrame(size_t kept) {

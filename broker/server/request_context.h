@@ -2,7 +2,7 @@
 // also uses it to control how the response is sent.
 //
 // A context exists from the arrival of the request until its response has been encoded. It is not
-// thread-safe, and must be used on the executor of its connection.
+// thread-safe, and must be used on the executor on which the handler runs.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,6 @@ namespace dohle::server {
 
 class Dispatcher;
 class Frame;
-class MemoryAccount;
 struct Services;
 
 // The state that all requests of a connection share. It must be used on the connection's executor.
@@ -35,9 +34,11 @@ struct ConnectionInfo {
   // The client's software name and version, which an ApiVersions request sets (KIP-511).
   std::string software_name;
   std::string software_version;
-  std::function<void()> on_end;     // If set, it is called once when the connection has ended.
-  bool closed = false;              // A handler must not start a long poll once this is true.
-  MemoryAccount* memory = nullptr;  // Requests charge their memory here. It is null in tests of handlers.
+  std::function<void()> on_end;  // If set, it is called once when the connection has ended.
+  bool closed = false;           // A handler must not start a long poll once this is true.
+  // Adds `bytes` to the memory that the connection holds, or releases memory if `bytes` is negative. Returns
+  // false if memory is exhausted. The function is empty in tests of handlers.
+  std::function<bool(int64_t bytes)> charge_memory;
   // Moves the connection to the resources that are reserved for other nodes. It is empty once that has
   // happened. It must be called before RequestContext::AllowNext().
   std::function<void()> mark_as_node;

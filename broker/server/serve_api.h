@@ -10,8 +10,8 @@
 //   };
 //
 // `kVersions` is the range of versions that the handler supports. Handle() runs on the executor of the
-// connection. `context` and `request` stay valid until the response has been encoded, and `request` borrows
-// from the frame.
+// connection, or on the background executor if the request is large (background_dispatch.h). `context` and
+// `request` stay valid until the response has been encoded, and `request` borrows from the frame.
 #pragma once
 
 #include <algorithm>

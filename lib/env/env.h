@@ -21,6 +21,8 @@ struct Env {
   Transport& transport;
   BlockingPool& blocking_pool;
   std::vector<Executor*> executors;  // There is at least one executor, and by default one per core.
+  // An executor for long computations, which would delay the connections of the other executors. May be null.
+  Executor* background_executor = nullptr;
 };
 
 }  // namespace dohle::env

@@ -111,7 +111,10 @@ class _Attacks:
         self._hold(self._rng.choice(self._target.brokers), (struct.pack(">i", len(request)) + request) * 10)
 
     def expensive_request(self):
-        self._exchange(self._rng.choice(self._target.brokers), [self._rng.choice(self._target.expensive_requests)], timeout_s=10)
+        # A random request may have deleted the topic, and a batch for a missing topic costs the broker nothing.
+        create = self._target.protocol.request("CreateTopics", 5, {"timeoutMs": 1000, "topics": [
+            {"name": OWN_TOPICS[0], "numPartitions": 1, "replicationFactor": -1, "assignments": [], "configs": []}]})
+        self._exchange(self._rng.choice(self._target.brokers), [create, self._rng.choice(self._target.expensive_requests)], timeout_s=10)
 
     def close(self):
         while self._held:

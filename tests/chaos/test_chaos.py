@@ -111,11 +111,6 @@ def test_hostile_client_with_faults(testbed):
         ground.settle(topic)
 
 
-class LatencyTargetMissed(Exception):
-    """Reports that the cluster worked correctly, but that the other clients waited too long."""
-
-
-@pytest.mark.xfail(raises=LatencyTargetMissed, reason="A flood of requests with 100,000 entries still raises the p99 about fivefold on two cores.")
 def test_hostile_client_and_latency(testbed):
     """A hostile client at most doubles the 99th percentile of the other clients' produce latency.
 
@@ -139,8 +134,7 @@ def test_hostile_client_and_latency(testbed):
         acks = stream.acks()
         calm_ms, attacked_ms = _p99_ms(acks, calm), _p99_ms(acks, attacked)
         print(f"p99 latency: {calm_ms:.1f} ms without the hostile client, {attacked_ms:.1f} ms with it", flush=True)
-        if attacked_ms > 2 * calm_ms:
-            raise LatencyTargetMissed(f"The p99 latency rose from {calm_ms:.1f} ms to {attacked_ms:.1f} ms.")
+        check(attacked_ms <= 2 * calm_ms, f"The p99 latency rose from {calm_ms:.1f} ms to {attacked_ms:.1f} ms.")
 
 
 def _let_time_pass(seconds):

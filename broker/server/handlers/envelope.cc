@@ -60,7 +60,7 @@ env::Task<EnvelopeResponse> EnvelopeHandler::Handle(RequestContext& context,
   if (!context.services.controller.is_active()) co_return Refuse(ErrorCode::kNotController);
   client.client_address = "/" + client.client_host;
   client.listener_name = context.connection.listener_name;
-  client.memory = context.connection.memory;
+  client.charge_memory = context.connection.charge_memory;
   const std::span<char> frame = context.Writable(request.request_data.view());
   RequestContext inner(context.services, client, frame, context.received_at);
   inner.tally_errors = true;

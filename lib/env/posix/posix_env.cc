@@ -86,6 +86,8 @@ struct PosixEnv::Parts {
       loops.push_back(std::make_unique<EventLoop>(clock, i));
       env.executors.push_back(loops.back().get());
     }
+    if (options.background_loop)
+      env.background_executor = loops.emplace_back(std::make_unique<EventLoop>(clock, count)).get();
   }
 
   const bool own_process;

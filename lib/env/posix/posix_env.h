@@ -20,8 +20,9 @@ namespace dohle::env {
 class PosixEnv {
  public:
   struct Options {
-    int event_loops = 0;  // 0 means one event loop per core.
-    int io_threads = 8;   // The maximum number of I/O threads. They are started on demand.
+    int event_loops = 0;           // 0 means one event loop per core.
+    int io_threads = 8;            // The maximum number of I/O threads. They are started on demand.
+    bool background_loop = false;  // If true, one more event loop serves as Env::background_executor.
     // If true, the constructor changes process-wide settings. It blocks SIGINT and SIGTERM, so that
     // WaitForTermination() receives them, and raises the open file limit to its maximum. SIGPIPE is always
     // ignored.

@@ -74,6 +74,7 @@ struct SimNode::Life {
       executors.push_back(std::make_unique<SimExecutor>(node.scheduler_, clock));
       env.executors.push_back(executors.back().get());
     }
+    env.background_executor = env.executors.back();
   }
 
   SimClock clock;
