@@ -1,9 +1,12 @@
 // Tests how a leader commits records, maintains the ISR and deletes records.
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <memory>
+#include <string>
 #include <utility>
 
+#include "broker/replica/io_throttle.h"
 #include "broker/replica/test_lead.h"
 
 namespace dohle::replica {
@@ -434,6 +437,53 @@ TEST_F(PartitionLeadTest, DeletedSegmentsDoNotCountAsUnflushed) {
   EXPECT_GT(partition->unflushed_bytes(), 0U);
   ASSERT_TRUE(Run(partition->Maintain(1'000'000)).ok());
   EXPECT_EQ(partition->unflushed_bytes(), 0U);
+}
+
+class PartitionCompactionTest : public LeadTest {
+ protected:
+  // Creates a leader with several flushed segments, whose records all have the same key.
+  void SetUp() override {
+    config_.cleanup_compact = true;
+    config_.cleanup_delete = false;
+    config_.segment_bytes = 1000;
+    partition_ = Open(1);
+    Lead(*partition_, {1});
+    for (int i = 0; i < 20; ++i) {
+      storage::testing::TestBatch batch;
+      batch.records.push_back({.key = "k", .value = std::string(300, 'v')});
+      std::string bytes = storage::testing::Encode(batch);
+      ASSERT_TRUE(Run(partition_->Append({bytes.data(), bytes.size()}, {})).ok());
+    }
+    ASSERT_TRUE(Run(partition_->Flush(1000)).ok());
+  }
+  StatusOr<storage::CleaningResult> Clean() {
+    return Run(partition_->Clean({}, {1, 2}, 1000, stop_, throttle_));
+  }
+
+  std::shared_ptr<Partition> partition_;
+  const std::atomic<bool> stop_{false};
+  IoThrottle throttle_{node_.env().clock, nullptr};
+};
+
+// The old segments are already removed when the swap file gets its final name.
+TEST_F(PartitionCompactionTest, GoesOfflineIfTheCleanedSegmentCannotReplaceTheOldOnes) {
+  node_.disk().AddFault(
+      {.pattern = "*.log.swap", .op = env::DiskOp::kRename, .kind = env::DiskFaultKind::kNoSpace});
+  EXPECT_TRUE(env::IsDeviceFailure(Clean().status()));
+  EXPECT_TRUE(Run(partition_->Summarize()).offline);
+}
+
+TEST_F(PartitionCompactionTest, GoesOfflineAfterAnIoError) {
+  node_.disk().AddFault({.pattern = "*.log.cleaned", .op = env::DiskOp::kOpen});
+  EXPECT_TRUE(env::IsDeviceFailure(Clean().status()));
+  EXPECT_TRUE(Run(partition_->Summarize()).offline);
+}
+
+TEST_F(PartitionCompactionTest, StaysOnlineIfTheDiskHasNoRoomForTheCleanedSegment) {
+  node_.disk().AddFault(
+      {.pattern = "*.log.cleaned", .op = env::DiskOp::kOpen, .kind = env::DiskFaultKind::kNoSpace});
+  EXPECT_FALSE(Clean().ok());
+  EXPECT_FALSE(Run(partition_->Summarize()).offline);
 }
 
 }  // namespace

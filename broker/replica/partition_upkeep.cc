@@ -217,9 +217,11 @@ env::Task<StatusOr<storage::CleaningResult>> Partition::Clean(storage::CleaningL
                                                               const std::atomic<bool>& stop,
                                                               IoThrottle& throttle) {
   std::unique_ptr<storage::LogCleaner> round;
+  DirectoryId directory;
   {
     env::LaneGuard in_lane = co_await lane_.Enter();
     DOHLE_CO_RETURN_IF_ERROR(CheckCleaning());
+    directory = directory_id();
     auto plan = [&]() -> Status {
       // Only flushed records are compacted, because recovery treats a gap above the recovery point as a lost
       // tail.
@@ -231,6 +233,7 @@ env::Task<StatusOr<storage::CleaningResult>> Partition::Clean(storage::CleaningL
       return planned.status();
     };
     Status planned = co_await env::RunBlocking<Status>(pool_, plan);
+    if (env::IsDeviceFailure(planned)) NoteFailure("compaction", planned);
     if (!planned.ok()) co_return planned;
   }
   auto map = [&] { return round->BuildOffsetMap(stop, throttle.step_bytes()); };
@@ -243,8 +246,15 @@ env::Task<StatusOr<storage::CleaningResult>> Partition::Clean(storage::CleaningL
     DOHLE_CO_RETURN_IF_ERROR(CheckCleaning());
     auto install = [&] { return round->Install(*log_); };
     done = co_await env::RunBlocking<Status>(pool_, install);
+    if (env::IsDeviceFailure(done)) {
+      // The log may lack segments now, so it must be offline before the next fetch enters the lane.
+      NoteFailure("compaction", done);
+      co_return done;
+    }
   }
   env::LaneGuard in_lane = co_await lane_.Enter();
+  // If the log has moved during the round, the error does not concern its current directory.
+  if (env::IsDeviceFailure(done) && !gone() && directory == directory_id()) NoteFailure("compaction", done);
   SuspectAfter(done);
   if (!done.ok()) co_return done;
   if (gone()) co_return Gone();

@@ -316,11 +316,13 @@ Status LogCleaner::Install(Log& log) {
     return swapped;
   }
   // This is the commit point. After a crash, the next start completes the replacement. After a failure, the
-  // log is inconsistent until the broker restarts.
+  // log may lack segments until the broker restarts. Every error therefore counts as a device failure, which
+  // takes the log offline.
   cleaned_.reset();
-  if (const Status replaced = Replace(log, base); !replaced.ok())
-    return MakeStatus(StatusCode::kDataLoss, "{}: cleaned segments can't be put in place: {}", name_,
-                      Message(replaced));
+  if (const Status replaced = Replace(log, base); !replaced.ok()) {
+    return env::MarkDeviceFailure(MakeStatus(
+        StatusCode::kDataLoss, "{}: cleaned segments can't be put in place: {}", name_, Message(replaced)));
+  }
   ++next_group_;
   return OkStatus();
 }

@@ -78,7 +78,8 @@ class LogCleaner {
   bool done() const { return next_group_ >= groups_.size(); }
   // Compacts the next group of segments into *.cleaned files, and syncs them.
   Status CleanGroup(const std::atomic<bool>& stop, uint64_t max_bytes = UINT64_MAX);
-  // Replaces the segments of that group with the cleaned segment.
+  // Replaces the segments of that group with the cleaned segment. If env::IsDeviceFailure() is true for the
+  // result, the log may lack segments, and the caller must take it offline before it leaves the lane.
   Status Install(Log& log);
 
   // Returns the new entry for cleaner-offset-checkpoint. It is valid once done() is true.
