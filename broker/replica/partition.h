@@ -379,7 +379,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<StatusOr<storage::Cleanliness>> JudgeCleanliness(int64_t now_ms);
   // Runs one round of compaction. The lane is free while records are read and written. `stop` ends the round
   // early, and `throttle` limits its disk traffic. The errors are those of storage::LogCleaner.
-  env::Task<StatusOr<storage::CleaningResult>> Clean(storage::CleaningLimits limits,
+  //
+  // Only records below `checkpointed` are compacted. It must not exceed the recovery point in the checkpoint
+  // file.
+  env::Task<StatusOr<storage::CleaningResult>> Clean(Offset checkpointed, storage::CleaningLimits limits,
                                                      storage::HashKey hash_key, int64_t now_ms,
                                                      const std::atomic<bool>& stop, IoThrottle& throttle);
 

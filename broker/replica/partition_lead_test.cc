@@ -456,8 +456,8 @@ class PartitionCompactionTest : public LeadTest {
     }
     ASSERT_TRUE(Run(partition_->Flush(1000)).ok());
   }
-  StatusOr<storage::CleaningResult> Clean() {
-    return Run(partition_->Clean({}, {1, 2}, 1000, stop_, throttle_));
+  StatusOr<storage::CleaningResult> Clean(Offset checkpointed = Offset(20)) {
+    return Run(partition_->Clean(checkpointed, {}, {1, 2}, 1000, stop_, throttle_));
   }
 
   std::shared_ptr<Partition> partition_;
@@ -484,6 +484,15 @@ TEST_F(PartitionCompactionTest, StaysOnlineIfTheDiskHasNoRoomForTheCleanedSegmen
       {.pattern = "*.log.cleaned", .op = env::DiskOp::kOpen, .kind = env::DiskFaultKind::kNoSpace});
   EXPECT_FALSE(Clean().ok());
   EXPECT_FALSE(Run(partition_->Summarize()).offline);
+}
+
+TEST_F(PartitionCompactionTest, CompactsOnlyBelowTheCheckpointedRecoveryPoint) {
+  const auto before_checkpoint = Clean(Offset(0));
+  ASSERT_TRUE(before_checkpoint.ok()) << before_checkpoint.status();
+  EXPECT_EQ(before_checkpoint->segments_before, 0U);
+  const auto after_checkpoint = Clean(Offset(20));
+  ASSERT_TRUE(after_checkpoint.ok()) << after_checkpoint.status();
+  EXPECT_GT(after_checkpoint->segments_before, 0U);
 }
 
 }  // namespace

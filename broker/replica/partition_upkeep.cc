@@ -212,7 +212,8 @@ env::Task<StatusOr<storage::Cleanliness>> Partition::JudgeCleanliness(int64_t no
   co_return co_await env::RunBlocking<StatusOr<storage::Cleanliness>>(pool_, judge);
 }
 
-env::Task<StatusOr<storage::CleaningResult>> Partition::Clean(storage::CleaningLimits limits,
+env::Task<StatusOr<storage::CleaningResult>> Partition::Clean(Offset checkpointed,
+                                                              storage::CleaningLimits limits,
                                                               storage::HashKey hash_key, int64_t now_ms,
                                                               const std::atomic<bool>& stop,
                                                               IoThrottle& throttle) {
@@ -223,9 +224,9 @@ env::Task<StatusOr<storage::CleaningResult>> Partition::Clean(storage::CleaningL
     DOHLE_CO_RETURN_IF_ERROR(CheckCleaning());
     directory = directory_id();
     auto plan = [&]() -> Status {
-      // Only flushed records are compacted, because recovery treats a gap above the recovery point as a lost
-      // tail.
-      const Offset flushed = std::min(high_watermark_, log_->recovery_point());
+      // Recovery treats a gap above the checkpointed recovery point as a lost tail. The log's own recovery
+      // point is higher after a later flush, and lower after a truncation.
+      const Offset flushed = std::min({high_watermark_, log_->recovery_point(), checkpointed});
       auto judged = storage::LogCleaner::Judge(*log_, cleaned_to_, flushed, now_ms);
       if (!judged.ok()) return judged.status();
       auto planned = storage::LogCleaner::Plan(*log_, *judged, limits, hash_key, now_ms);

@@ -241,6 +241,9 @@ env::Task<std::shared_ptr<Partition>> ReplicaSet::FindDirtiest() {
 // treats a gap above the checkpointed recovery point as a lost tail.
 env::Task<StatusOr<storage::CleaningResult>> ReplicaSet::Clean(Partition& partition) {
   DOHLE_CO_RETURN_IF_ERROR(co_await partition.Flush(env_.clock.WallTimeMs()));
+  // The recovery point is read before the write, because a concurrent flush can raise it at any time.
+  const std::vector<storage::PartitionCheckpoint> checkpoints = co_await partition.Checkpoints();
+  const Offset checkpointed = checkpoints.empty() ? Offset(0) : checkpoints.front().recovery_point;
   Status written = co_await WriteCheckpoints(partition.directory_id());
   if (!written.ok()) {
     unwritable_.insert(partition.directory_id());
@@ -248,8 +251,8 @@ env::Task<StatusOr<storage::CleaningResult>> ReplicaSet::Clean(Partition& partit
   }
   const storage::CleaningLimits limits{options_.cleaner_memory_bytes()};
   const storage::HashKey hash_key{env_.random.Next(), env_.random.Next()};
-  co_return co_await partition.Clean(limits, hash_key, env_.clock.WallTimeMs(), cleaning_stopped_,
-                                     cleaner_throttle_);
+  co_return co_await partition.Clean(checkpointed, limits, hash_key, env_.clock.WallTimeMs(),
+                                     cleaning_stopped_, cleaner_throttle_);
 }
 
 env::Task<void> ReplicaSet::CleanLogs() {
