@@ -5,6 +5,7 @@
 #include <charconv>
 #include <functional>
 
+#include "broker/storage/damage.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
@@ -58,10 +59,11 @@ Status LogDirectory::ReadCleanShutdownMark() {
   return file_system_.SyncDirectory(path_);
 }
 
-// Treats a corrupt checkpoint as empty, so that it does not prevent the broker from starting.
+// Treats a corrupt checkpoint as empty, so that it does not prevent the broker from starting. An I/O error
+// of the device is returned.
 StatusOr<OffsetCheckpoint> LogDirectory::ReadLenient(std::string_view name) const {
   auto offsets = ReadOffsetCheckpoint(file_system_, env::JoinPath(path_, name));
-  if (offsets.status().code() != StatusCode::kDataLoss) return offsets;
+  if (!IndicatesDamage(offsets.status())) return offsets;
   log::Warning("storage", "{}; going on without it", Message(offsets.status()));
   return OffsetCheckpoint();
 }

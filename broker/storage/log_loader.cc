@@ -62,7 +62,7 @@ Status LogLoader::Load() {
   log_.segments_ = std::make_unique<SegmentList>();
   log_.producers_ = std::make_unique<ProducerStates>();
   auto epochs = LeaderEpochCache::Load(*options_.file_system, options_.directory);
-  if (!epochs.ok() && epochs.status().code() != StatusCode::kDataLoss) return epochs.status();
+  if (!epochs.ok() && !IndicatesDamage(epochs.status())) return epochs.status();
   if (!epochs.ok())
     log::Warning("storage", "{}; reading the leader epochs out of the batches", Message(epochs.status()));
   log_.epochs_ = std::make_unique<LeaderEpochCache>(epochs.ok() ? *std::move(epochs) : LeaderEpochCache());

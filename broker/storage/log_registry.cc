@@ -95,6 +95,12 @@ std::vector<LogRegistry::LoadJob> LogRegistry::PlanLoad(LoadReport& report) {
       continue;
     }
     auto cleaner_offsets = directory->ReadCleanerOffsets();
+    if (env::IsDeviceFailure(cleaner_offsets.status())) {
+      report.failures.push_back(
+          {{}, directory->path(), cleaner_offsets.status(), directory->properties().directory_id});
+      MarkOffline(directory->properties().directory_id);
+      continue;
+    }
     if (!cleaner_offsets.ok())
       log::Warning("storage", "{}; compaction begins anew", Message(cleaner_offsets.status()));
     for (StoredPartition& stored : *partitions) {
@@ -169,7 +175,7 @@ void LogRegistry::SettleFutures(std::vector<LoadJob>& jobs, LoadReport& report) 
 
 void LogRegistry::RunJob(LoadJob& job, const ConfigOf& config_of, int64_t now_ms) {
   auto topic_id = ReadPartitionMetadata(file_system_, job.stored.path);
-  if (!topic_id.ok() && topic_id.status().code() != StatusCode::kDataLoss) {
+  if (!topic_id.ok() && !IndicatesDamage(topic_id.status())) {
     job.status = topic_id.status();
     return;
   }
@@ -436,7 +442,11 @@ OffsetCheckpoint LogRegistry::ReadHighWatermarks() const {
   for (const auto& directory : directories_) {
     const DirectoryId& id = directory->properties().directory_id;
     const StatusOr<OffsetCheckpoint> own = directory->ReadHighWatermarks();
-    if (!own.ok()) continue;
+    if (!own.ok()) {
+      log::Warning("storage", "Cannot read the high watermarks of {}: {}. The broker continues without them.",
+                   directory->path(), Message(own.status()));
+      continue;
+    }
     // A disk that was offline may still have an entry for an earlier topic with the same name.
     for (const auto& [partition, offset] : *own) {
       if (DirectoryOf(partition).value_or(id) == id) all.emplace(partition, offset);

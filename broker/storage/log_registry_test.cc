@@ -6,8 +6,11 @@
 
 #include "broker/storage/flush_schedule.h"
 #include "broker/storage/test_batches.h"
+#include "broker/storage/test_clock.h"
 #include "broker/storage/test_directory.h"
 #include "lib/env/posix/posix_env.h"
+#include "lib/env/sim/sim_disk.h"
+#include "lib/env/sim/sim_file_system.h"
 
 namespace dohle::storage {
 namespace {
@@ -340,6 +343,31 @@ TEST(FlushScheduleTest, LimitsUnflushedBytesPerLogInTotalAndByAge) {
       << "flush.ms";
   EXPECT_EQ(PlanBackgroundFlush(std::vector<UnflushedLog>{{1, 90, 1}, {2, 80, 1}, {3, 60, 1}}, limits),
             (std::vector<size_t>{1}));
+}
+
+// A corrupt copy of each of these files is ignored, but an I/O error means that the disk has failed.
+TEST_F(LogRegistryTest, IoErrorIsNotMistakenForACorruptFile) {
+  for (const std::string name :
+       {"recovery-point-offset-checkpoint", "log-start-offset-checkpoint", "cleaner-offset-checkpoint",
+        "partition.metadata", "leader-epoch-checkpoint"}) {
+    SCOPED_TRACE(name);
+    env::SimDisk disk(1);
+    testing::StoppedClock clock;
+    env::SimFileSystem file_system(disk, clock);
+    const MetaProperties properties{"cluster", NodeId(1), Uuid(1000, 0)};
+    ASSERT_TRUE(FormatLogDirectory(file_system, "/d", properties, 0).ok());
+    ASSERT_TRUE(file_system.CreateDirectories("/d/t-0").ok());
+    disk.AddFault({.pattern = "*/" + name, .op = env::DiskOp::kOpen});
+    auto opened = LogRegistry::Open(file_system, posix_.env().random, {"/d"});
+    if (!opened.ok()) {
+      EXPECT_TRUE(env::IsDeviceFailure(opened.status())) << opened.status();
+      continue;
+    }
+    registry_ = *std::move(opened);
+    EXPECT_TRUE(Load().logs.empty());
+    EXPECT_TRUE(registry_->directories().front()->offline());
+    registry_.reset();
+  }
 }
 
 }  // namespace

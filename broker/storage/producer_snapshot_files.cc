@@ -4,6 +4,7 @@
 #include <atomic>
 
 #include "broker/storage/checkpoint_file.h"
+#include "broker/storage/damage.h"
 #include "broker/storage/file_names.h"
 #include "broker/storage/segment_list.h"
 #include "lib/base/log.h"
@@ -76,8 +77,7 @@ Status ProducerSnapshotFiles::LoadLatest(env::FileSystem& file_system, const std
       states.set_end_offset(offsets_.back());
       return OkStatus();
     }
-    const bool unusable = loaded.code() == StatusCode::kDataLoss || loaded.code() == StatusCode::kNotFound;
-    if (!unusable) return loaded;
+    if (!IndicatesDamage(loaded)) return loaded;
     log::Warning("storage", "{}: {}; using the one before", path, Message(loaded));
     DOHLE_RETURN_IF_ERROR(file_system.Remove(path));
     offsets_.pop_back();
