@@ -17,11 +17,18 @@ constexpr int64_t kMinCheckPauseMs = 500;
 constexpr int64_t kFirstRetryDelayMs = 500;
 constexpr int64_t kMaxRetryDelayMs = 8000;
 
+// Returns the request to verify the batch at `offset`.
+Suspicion SuspicionAt(Offset offset) { return {.from = offset, .max_bytes = 1}; }
+
 }  // namespace
 
 void DamageTracker::Load(const storage::LoadFindings& findings) {
   for (const Damage& damage : findings.missing) Add(damage);
-  for (const Offset offset : findings.suspects) Suspect({.from = offset, .max_bytes = 1});
+  for (const Offset offset : findings.suspects) Suspect(SuspicionAt(offset));
+  for (const Damage& damage : findings.checkpointed) {
+    // An entry whose verification did not fit into the queue would stay in the checkpoint forever.
+    if (std::ranges::count(suspicions_, SuspicionAt(damage.first_offset)) > 0) unverified_.push_back(damage);
+  }
   checkpoint_outdated_ = checkpoint_outdated_ || findings.has_damage_checkpoint;
 }
 
@@ -93,6 +100,10 @@ std::optional<Suspicion> DamageTracker::TakeSuspicion(int64_t now_ms) {
 void DamageTracker::FinishCheck(const Suspicion& suspicion, int64_t started_ms, int64_t now_ms) {
   next_check_ms_ = now_ms + std::max(kMinCheckPauseMs, kCheckPauseFactor * (now_ms - started_ms));
   if (suspicion.read_failed) unexplained_failure_ = entries_.empty();
+  const auto is_verified = [&](const Damage& damage) {
+    return SuspicionAt(damage.first_offset) == suspicion;
+  };
+  if (std::erase_if(unverified_, is_verified) > 0) checkpoint_outdated_ = true;
 }
 
 std::optional<Damage> DamageTracker::NextRepair(int64_t now_ms) const {
@@ -147,6 +158,9 @@ std::optional<std::vector<Damage>> DamageTracker::TakeCheckpoint() {
   checkpoint_outdated_ = false;
   std::vector<Damage> all;
   for (const Entry& entry : entries_) all.push_back(entry.damage);
+  for (const Damage& damage : unverified_) {
+    if (std::ranges::count(all, damage.first_offset, &Damage::first_offset) == 0) all.push_back(damage);
+  }
   return all;
 }
 

@@ -126,6 +126,7 @@ class DamageTracker {
   // Returns the new content of the damage checkpoint file if the file is out of date, and nothing otherwise.
   // The content is all known damage, and an empty list means that the file must be removed. An empty list is
   // held back while verifications are queued, because they may confirm the entries in the existing file.
+  // Any other list also contains the entries of that file that have not been verified yet.
   //
   // The tracker assumes that the caller writes the result. If the write fails, the caller must call Load()
   // with `has_damage_checkpoint` set, so that the next call returns the content again.
@@ -170,6 +171,8 @@ class DamageTracker {
 
   std::vector<Entry> entries_;
   std::vector<Suspicion> suspicions_;
+  // The entries of the previous run's damage checkpoint whose verification has not finished.
+  std::vector<storage::Damage> unverified_;
   std::vector<Offset> repaired_offsets_;
   std::array<RecentFetch, 4> recent_fetches_;
   int64_t next_check_ms_ = kNever;

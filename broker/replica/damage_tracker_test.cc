@@ -90,5 +90,24 @@ TEST(DamageTrackerTest, ALongVerificationIsFollowedByALongerPause) {
   EXPECT_TRUE(tracker.TakeSuspicion(10'000).has_value());
 }
 
+TEST(DamageTrackerTest, CheckpointKeepsOldEntriesUntilTheyAreVerified) {
+  constexpr Damage kOther{Damage::Kind::kUnreadable, Offset(50), Offset(52)};
+  storage::LoadFindings findings;
+  findings.has_damage_checkpoint = true;
+  findings.checkpointed = {kCorrupt, kOther};
+  findings.suspects = {kCorrupt.first_offset, kOther.first_offset};
+  DamageTracker tracker;
+  tracker.Load(findings);
+
+  const Suspicion confirmed = tracker.TakeSuspicion(0).value();
+  tracker.Add(kCorrupt);
+  tracker.FinishCheck(confirmed, 0, 0);
+  EXPECT_EQ(tracker.TakeCheckpoint(), (std::vector<Damage>{kCorrupt, kOther}));
+
+  const Suspicion refuted = tracker.TakeSuspicion(1000).value();
+  tracker.FinishCheck(refuted, 1000, 1000);
+  EXPECT_EQ(tracker.TakeCheckpoint(), std::vector<Damage>{kCorrupt});
+}
+
 }  // namespace
 }  // namespace dohle::replica

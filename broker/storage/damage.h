@@ -47,6 +47,8 @@ struct LoadFindings {
   // `suspects` and may be out of date, so the file must be rewritten or removed after they have been
   // verified.
   bool has_damage_checkpoint = false;
+  // The entries of that damage checkpoint.
+  std::vector<Damage> checkpointed;
 };
 
 // Returns a clause for log messages, such as "the offsets 10 to 19 are missing".

@@ -265,6 +265,7 @@ Status LogLoader::LoadDamageCheckpoint() {
   findings().has_damage_checkpoint = true;
   for (const Damage& damage : ReadDamageCheckpoint(*options_.file_system, options_.directory)) {
     findings().suspects.push_back(damage.first_offset);
+    findings().checkpointed.push_back(damage);
     if (damage.kind != Damage::Kind::kMissing) continue;
     // A verification would mistake the gap for the result of compaction.
     const auto found =
