@@ -1,8 +1,11 @@
 // Tests the activation and the periodic tasks of the controller, with an in-memory log and simulated time.
 #include "broker/controller/controller.h"
 #include "broker/controller/elections.h"
+#include "broker/controller/restart_permits.h"
 #include "broker/controller/test_cluster.h"
 #include "lib/env/sim/run_in_world.h"
+#include "lib/kafka/messages/alter_configs_request.h"
+#include "lib/kafka/messages/alter_configs_response.h"
 #include "lib/kafka/messages/broker_heartbeat_request.h"
 #include "lib/kafka/messages/broker_heartbeat_response.h"
 #include "lib/kafka/messages/broker_registration_request.h"
@@ -47,6 +50,7 @@ class ActiveControllerTest : public ::testing::Test {
     return env::RunInWorld(world_, *node_.env().executors[0], std::move(task)).value();
   }
   void Sleep(int64_t ms) { world_.RunFor(absl::Milliseconds(ms)); }
+  int64_t WallTimeMs() { return node_.env().clock.WallTimeMs(); }
   int64_t DoDueWork() {
     const auto wait = Await(controller().DoDueWork());
     EXPECT_TRUE(wait.ok()) << wait.status();
@@ -392,6 +396,31 @@ TEST_F(ActiveControllerTest, NonLeaderRejectsDescribeQuorum) {
   EXPECT_EQ(response.topics.at(0).partitions.at(0).error_code,
             kafka::ToCode(kafka::ErrorCode::kNotLeaderOrFollower));
   EXPECT_TRUE(response.nodes.empty());
+}
+
+TEST_F(ActiveControllerTest, LegacyAlterConfigsRefusesAPermitThatEndangersTheQuorum) {
+  cluster.AddBrokers({1, 2, 3});
+  Begin();
+  for (const int id : {1, 2, 3}) {
+    raft::ReplicaProgress& voter = log.voter_progress.emplace_back();
+    voter.key.id = NodeId(id);
+    voter.last_caught_up_ms = WallTimeMs();
+  }
+  kafka::AlterConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = static_cast<int8_t>(metadata::ConfigResourceType::kBroker);
+  resource.resource_name = "1";
+  auto& config = resource.configs.emplace_back();
+  config.name = std::string(kRestartPermit);
+  config.value = kafka::Text(std::to_string(WallTimeMs() + 60'000));
+  const auto error_code = [&] {
+    return Await(controller().AlterConfigs(request)).value().responses.at(0).error_code;
+  };
+
+  log.voter_progress[2].last_caught_up_ms = WallTimeMs() - kVoterLagLimitMs - 1;
+  EXPECT_EQ(error_code(), kafka::ToCode(ErrorCode::kPolicyViolation));
+  log.voter_progress[2].last_caught_up_ms = WallTimeMs();
+  EXPECT_EQ(error_code(), 0);
 }
 
 }  // namespace

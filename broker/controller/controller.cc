@@ -197,7 +197,11 @@ env::Task<StatusOr<kafka::AlterConfigsResponse>> Controller::AlterConfigs(
     const kafka::AlterConfigsRequest& request) {
   return RunThenElect<kafka::AlterConfigsResponse>(
       state_.get(), CountElements(request),
-      [&request](const DecisionContext& context) { return controller::AlterConfigs(context, request); });
+      [&request, voters = VotersOf(*state_)](const DecisionContext& context) {
+        DecisionContext with_voters = context;
+        with_voters.voters = voters;
+        return controller::AlterConfigs(with_voters, request);
+      });
 }
 env::Task<StatusOr<kafka::UpdateFeaturesResponse>> Controller::UpdateFeatures(
     const kafka::UpdateFeaturesRequest& request, int16_t version) {

@@ -32,7 +32,8 @@ struct DecisionContext {
   int64_t now_ms = 0;
   // The time since the Unix epoch. It is used only for restart permits.
   int64_t wall_ms = 0;
-  // The voters of the quorum. They are set only for IncrementalAlterConfigs, which checks restart permits.
+  // The voters of the quorum. They are set only for AlterConfigs and IncrementalAlterConfigs, which check
+  // restart permits.
   std::span<const VoterState> voters = {};
 
   int16_t metadata_version() const { return image.features.metadata_version(); }

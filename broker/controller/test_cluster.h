@@ -173,6 +173,7 @@ class FakeMetadataLog : public metadata::FakeMetadataLog {
   void LoseLeadership() { leading_ = false; }
   bool has_room = true;  // If false, writes that contain records fail as on a full disk.
   std::vector<NodeId> voters;
+  std::vector<raft::ReplicaProgress> voter_progress;  // Describe() reports this progress of the voters.
   std::vector<size_t> batches;  // The number of records in each write, except for empty writes.
 
   env::Task<StatusOr<Offset>> Write(metadata::Decide decide) override {
@@ -187,6 +188,7 @@ class FakeMetadataLog : public metadata::FakeMetadataLog {
   metadata::QuorumDescription Describe() const override {
     metadata::QuorumDescription quorum;
     quorum.leader_epoch = epoch_;
+    quorum.voters = voter_progress;
     for (const NodeId id : voters) {
       raft::Voter voter;
       voter.key.id = id;
