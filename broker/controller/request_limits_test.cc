@@ -126,6 +126,18 @@ TEST_F(RequestLimitsTest, RefusesTooManyReplicasBeforePlacingThem) {
             kafka::ToCode(ErrorCode::kPolicyViolation));
 }
 
+TEST_F(RequestLimitsTest, CountsReplicasOfTheDefaultReplicationFactor) {
+  for (int id = 4; id <= 40; ++id) cluster.AddBroker(id);
+  cluster.config.default_replication_factor = 40;
+  kafka::CreateTopicsRequest request;
+  auto& topic = request.topics.emplace_back();
+  topic.name = "wide";
+  topic.num_partitions = 9000;
+  topic.replication_factor = -1;
+  EXPECT_EQ(CreateTopics(cluster.Context(), request).response.topics.at(0).error_code,
+            kafka::ToCode(ErrorCode::kPolicyViolation));
+}
+
 TEST_F(RequestLimitsTest, RefusesARepeatedFeature) {
   kafka::UpdateFeaturesRequest request;
   for (int i = 0; i < 2; ++i) request.feature_updates.emplace_back().feature = "unknown";

@@ -93,10 +93,11 @@ class TopicCreation {
       const int64_t count = std::max(
           1, topic.num_partitions == -1 ? context_.config.default_num_partitions : topic.num_partitions);
       partitions += count;
+      const int16_t replication_factor = topic.replication_factor == -1
+                                             ? context_.config.default_replication_factor
+                                             : topic.replication_factor;
       // A replication factor that exceeds the number of brokers gets an error of its own.
-      if (topic.replication_factor > 0 && topic.replication_factor <= brokers) {
-        replicas += count * topic.replication_factor;
-      }
+      if (replication_factor > 0 && replication_factor <= brokers) replicas += count * replication_factor;
     }
     return partitions > kMaxPartitionsPerRequest || replicas > static_cast<int64_t>(kMaxReplicasPerRequest);
   }
