@@ -46,6 +46,12 @@ env::Task<void> ReplicaFetcher::MendLogs(std::vector<Mend> mends) {
     const bool unknown = mend.verdict.kind == Kind::kFindOffsets &&
                          (mend.log_end_offset == kNoOffset || mend.log_start_offset == kNoOffset);
     if (unknown) {
+      if (!stopped_ && refusals_.Admit(NowMs())) {
+        log::Warning(
+            "replica", "The ListOffsets request for {} to leader {} failed and will be retried: {}",
+            ToString(mend.partition->name()), leader_.value(),
+            found.ok() ? std::string_view("the response has no offset for the partition") : Message(found));
+      }
       plan_.Delay(mend.key, mend.verdict.leader_epoch, NowMs());
       continue;
     }

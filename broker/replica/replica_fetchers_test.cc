@@ -1,6 +1,7 @@
 #include "broker/replica/replica_fetchers.h"
 
 #include "broker/replica/test_replica_fetchers.h"
+#include "lib/base/log.h"
 
 namespace dohle::replica {
 namespace {
@@ -202,6 +203,22 @@ TEST_F(ReplicaFetchersTest, OutOfRange) {
     EXPECT_TRUE(CatchesUp(partition));
     EXPECT_EQ(logs_[partition]->log_start_offset(), Offset(c.leaders_start));
   }
+}
+
+TEST_F(ReplicaFetchersTest, LogsFailedListOffsetsRequests) {
+  leader_.broker.On<kafka::ListOffsetsRequest, kafka::ListOffsetsResponse>(
+      [](const kafka::ListOffsetsRequest&, int16_t) { return std::optional(kafka::ListOffsetsResponse()); });
+  AppendTo(Lead(0, 1), LeaderEpoch(1), 5);
+  SetLeader(0, NodeId(3), 0);
+  ASSERT_TRUE(Get(Replica(0)->RestartAt(LeaderEpoch(0), Offset(40))).ok());
+  const log::Level level = log::CurrentLevel();
+  log::SetLevel(log::Level::kWarning);
+  ::testing::internal::CaptureStdout();
+  Follow({0}, 1);
+  world_.RunFor(absl::Seconds(5));
+  const std::string output = ::testing::internal::GetCapturedStdout();
+  log::SetLevel(level);
+  EXPECT_NE(output.find("ListOffsets"), std::string::npos) << output;
 }
 
 TEST_F(ReplicaFetchersTest, TruncatesLogWithoutEpochsToLeaderEnd) {
