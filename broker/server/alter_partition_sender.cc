@@ -102,7 +102,10 @@ env::Task<void> AlterPartitionSender::SendAll() {
     }
     const auto answer = co_await controller_.Call<AlterPartitionResponse>(request, kPatience);
     if (answer.ok() && answer->message.error_code == 0) {
+      const size_t queued = waiting_.size();
       Tell(std::move(batch), answer->message);
+      // Proposals that the response omits are queued again. Without a pause, they could cause a busy loop.
+      if (waiting_.size() > queued) co_await controller_.WaitForChange(kPause);
       continue;
     }
     waiting_.insert(waiting_.begin(), std::make_move_iterator(batch.begin()),

@@ -257,7 +257,7 @@ class AlterPartitionSenderTest : public ControllerChannelTest {
         for (const auto& member : asked.new_isr_with_epochs) partition.isr.push_back(member.broker_id);
       }
     }
-    if (response.error_code != 0) response.topics.clear();
+    if (response.error_code != 0 || omits_partitions_) response.topics.clear();
     sizes_.push_back(partitions);
     return response;
   }
@@ -279,6 +279,7 @@ class AlterPartitionSenderTest : public ControllerChannelTest {
   OwnBrokerEpoch epoch_of_broker_;
   AlterPartitionSender sender_;
   std::vector<size_t> sizes_;  // The number of partitions in each request.
+  bool omits_partitions_ = false;
 };
 
 TEST_F(AlterPartitionSenderTest, BatchesQueuedProposals) {
@@ -306,6 +307,19 @@ TEST_F(AlterPartitionSenderTest, WaitsForANewRegistration) {
   EXPECT_FALSE(verdict);
   EXPECT_GT(sizes_.size(), 2u);
   epoch_of_broker_.Set(BrokerEpoch(5));
+  ASSERT_TRUE(world_.RunUntil([&] { return verdict.has_value(); }, absl::Seconds(1)));
+  EXPECT_TRUE(verdict->ok()) << verdict->status();
+}
+
+TEST_F(AlterPartitionSenderTest, PausesBeforeResendingAProposalThatTheResponseOmits) {
+  controllers_[0]->delay = absl::Milliseconds(1);
+  omits_partitions_ = true;
+  Verdict verdict;
+  Propose(0, &verdict);
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_FALSE(verdict);
+  EXPECT_LE(sizes_.size(), 25u);
+  omits_partitions_ = false;
   ASSERT_TRUE(world_.RunUntil([&] { return verdict.has_value(); }, absl::Seconds(1)));
   EXPECT_TRUE(verdict->ok()) << verdict->status();
 }
