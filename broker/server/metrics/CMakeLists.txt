@@ -6,5 +6,6 @@ dohle_library(broker_metrics
 dohle_library(broker_metrics_testing SRCS test_counting.cc DEPS base)
 
 dohle_test(broker_metrics_test
-  SRCS metrics_scraper_test.cc request_metrics_table_test.cc server_metrics_test.cc snapshot_text_test.cc
-  DEPS broker_metrics broker_metrics_testing env_posix)
+  SRCS metrics_scraper_test.cc process_metrics_test.cc request_metrics_table_test.cc
+       server_metrics_test.cc snapshot_text_test.cc
+  DEPS broker_metrics broker_metrics_testing env_posix env_sim)

@@ -11,23 +11,27 @@
 namespace dohle::server {
 namespace {
 
-// The units of proc(5). The code assumes 100 clock ticks per second and 4 KiB pages.
+// The units of proc(5). The code assumes 100 clock ticks per second.
 constexpr double kTicksPerSecond = 100;
-constexpr int64_t kPageBytes = 4096;
 
-// Reads the first 8 KiB of a file. ReadWhole() cannot be used, because files in /proc report a size of zero.
+// Reads a whole file. ReadWhole() cannot be used, because files in /proc report a size of zero.
 std::optional<std::string> ReadProc(env::FileSystem& file_system, const std::string& path) {
   const auto file = file_system.Open(path, env::OpenMode::kReadOnly);
   if (!file.ok()) return std::nullopt;
-  std::string text(8192, '\0');
-  const auto n = (*file)->ReadAt(0, text.data(), text.size());
-  if (!n.ok()) return std::nullopt;
-  text.resize(*n);
-  return text;
+  constexpr size_t kChunkBytes = 8192;
+  std::string text;
+  while (true) {
+    const size_t position = text.size();
+    text.resize(position + kChunkBytes);
+    const auto n = (*file)->ReadAt(position, text.data() + position, kChunkBytes);
+    if (!n.ok()) return std::nullopt;
+    text.resize(position + *n);
+    if (*n < kChunkBytes) return text;
+  }
 }
 
 std::optional<int64_t> Number(std::string_view text) {
-  while (text.starts_with(' ')) text.remove_prefix(1);
+  while (text.starts_with(' ') || text.starts_with('\t')) text.remove_prefix(1);
   int64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (error != std::errc()) return std::nullopt;
@@ -60,13 +64,16 @@ void WriteStat(env::FileSystem& file_system, metrics::Exposition& out) {
     rest.remove_prefix(space + 1);
     fields.push_back(Number(rest).value_or(0));
   }
-  constexpr size_t kUserTime = 14, kSystemTime = 15, kThreads = 20, kStart = 22, kVirtual = 23,
-                   kResident = 24;
+  constexpr size_t kUserTime = 14, kSystemTime = 15, kThreads = 20, kStart = 22, kVirtual = 23;
   // The first three elements are placeholders for the pid, the name and the state.
   const auto field = [&](size_t number) { return number - 1 < fields.size() ? fields[number - 1] : 0; };
   One(out, "process_cpu_seconds_total",
       static_cast<double>(field(kUserTime) + field(kSystemTime)) / kTicksPerSecond);
-  One(out, "process_resident_memory_bytes", field(kResident) * kPageBytes);
+  // /proc/self/stat counts resident memory in pages, whose size depends on the kernel. VmRSS is in KiB.
+  if (const auto status = ReadProc(file_system, "/proc/self/status")) {
+    if (const auto kib = NumberAfter(*status, "VmRSS:"))
+      One(out, "process_resident_memory_bytes", *kib * 1024);
+  }
   if (const auto system = ReadProc(file_system, "/proc/stat")) {
     if (const auto boot = NumberAfter(*system, "btime ")) {
       One(out, "process_start_time_seconds",
