@@ -263,6 +263,8 @@ void KraftLog::OnStepped() {
   }
   description.voter_set = raft.voters();
   description.log_end_offset = log().log_end_offset();
+  description.log_end_epoch = member_.store().End().epoch;
+  if (raft.election().voted) description.voted_id = raft.election().voted->id;
   description.commit_latency_avg_ms = commit_latency_.average_ms(NowMs());
   description.commit_latency_max_ms = commit_latency_.max_ms(NowMs());
   description.failed = !failure_.ok();

@@ -136,7 +136,9 @@ struct QuorumDescription {
   // The time from append to commit over the last 30 to 60 seconds, or NaN if there were no writes.
   double commit_latency_avg_ms = std::numeric_limits<double>::quiet_NaN();
   double commit_latency_max_ms = std::numeric_limits<double>::quiet_NaN();
-  bool failed = false;  // True if the log has failed and accepts no more writes.
+  bool failed = false;           // True if the log has failed and accepts no more writes.
+  NodeId voted_id = kNoNode;     // The candidate that this node has voted for in `leader_epoch`, if any.
+  LeaderEpoch log_end_epoch{0};  // The epoch of the last record in the log.
 };
 
 // The input of a Decide callback.

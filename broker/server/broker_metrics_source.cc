@@ -239,10 +239,10 @@ env::Task<RaftSample> BrokerMetricsSource::CollectRaft() {
   if (!services_.config.controller_role) sample.state = "observer";
   sample.leader = quorum.leader_id.value();
   sample.epoch = quorum.leader_epoch.value();
-  sample.vote = leads ? services_.node_id.value() : -1;
+  sample.vote = quorum.voted_id.value();
   sample.high_watermark = quorum.high_watermark.value();
   sample.log_end_offset = quorum.log_end_offset.value();
-  sample.log_end_epoch = quorum.leader_epoch.value();
+  sample.log_end_epoch = quorum.log_end_epoch.value();
   sample.voters = static_cast<int64_t>(quorum.voters.size());
   sample.observers = static_cast<int64_t>(quorum.observers.size());
   const env::MonotonicTime now = services_.env.clock.Now();

@@ -290,5 +290,15 @@ TEST_F(BrokerMetricsSourceTest, ReportsControllerQuorumAndServerMetrics) {
   EXPECT_LE(server.network_idle_ratio, 1);
 }
 
+TEST_F(BrokerMetricsSourceTest, ReportsVoteAndLogEndEpochDuringAnElection) {
+  metadata_log_.description.leader_id = kNoNode;
+  metadata_log_.description.voted_id = NodeId(2);
+  metadata_log_.description.log_end_epoch = LeaderEpoch(1);
+  const RaftSample raft = Run(source_->CollectRaft());
+  EXPECT_EQ(raft.epoch, 3);
+  EXPECT_EQ(raft.vote, 2);
+  EXPECT_EQ(raft.log_end_epoch, 1);
+}
+
 }  // namespace
 }  // namespace dohle::server
