@@ -267,6 +267,7 @@ Histogram Registry::AddHistogram(std::string_view name, std::string_view help, L
     const std::lock_guard<std::mutex> lock(parts_->mutex);
     histogram.series_->scale = scale;
     histogram.cell_ = histogram.series_->cell;
+    histogram.bucket_shift_ = kind == Kind::kBuckets ? 1 : 0;
   }
   return histogram;
 }

@@ -93,7 +93,7 @@ class Histogram {
   void Record(int64_t value) const noexcept {
     if (series_ == nullptr) return;
     const uint64_t v = value < 0 ? 0 : static_cast<uint64_t>(value);
-    internal::Add(cell_ + BucketOf(v), 1);
+    internal::Add(cell_ + BucketOf(v == 0 ? 0 : v - bucket_shift_), 1);
     internal::Add(cell_ + kBuckets, v);
   }
 
@@ -112,6 +112,9 @@ class Histogram {
  private:
   friend class Registry;
   uint32_t cell_ = 0;
+  // This is subtracted from a value before its bucket is chosen. It is 1 for HistogramForm::kBuckets, because
+  // a Prometheus bucket includes its upper bound.
+  uint32_t bucket_shift_ = 0;
   std::shared_ptr<internal::Series> series_;
 };
 

@@ -116,6 +116,16 @@ TEST(Metrics, BucketForm) {
   EXPECT_EQ(SampleOf(text, "time_seconds_count"), 4);
 }
 
+TEST(Metrics, BucketsIncludeTheirUpperBound) {
+  Registry registry;
+  const Histogram histogram = registry.AddHistogram("size", "S.", {}, 1, HistogramForm::kBuckets);
+  for (const int64_t value : {0, 16, 17}) histogram.Record(value);
+  const std::string text = registry.Collect(0);
+  EXPECT_EQ(SampleOf(text, "size_bucket{le=\"16\"}"), 2);
+  EXPECT_EQ(SampleOf(text, "size_bucket{le=\"64\"}"), 3);
+  EXPECT_EQ(SampleOf(text, "size_sum"), 33);
+}
+
 TEST(Metrics, FamiliesAreBounded) {
   Registry registry;
   std::vector<Counter> counters;
