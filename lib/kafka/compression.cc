@@ -25,6 +25,7 @@ Status LibraryError(std::string_view library, std::string_view what) {
 }
 
 StatusOr<std::string> CompressGzip(std::string_view data, int level) {
+  if (data.size() > std::numeric_limits<uInt>::max()) return LibraryError("zlib", "more than 4 GiB");
   z_stream stream{};
   const int zlib_level = level == kDefaultCompressionLevel ? Z_DEFAULT_COMPRESSION : std::clamp(level, 1, 9);
   constexpr int kGzipWindow = 15 + 16;  // Adding 16 selects the gzip format.
@@ -32,7 +33,6 @@ StatusOr<std::string> CompressGzip(std::string_view data, int level) {
   if (deflateInit2(&stream, zlib_level, Z_DEFLATED, kGzipWindow, kMemoryLevel, Z_DEFAULT_STRATEGY) != Z_OK) {
     return MakeStatus(StatusCode::kResourceExhausted, "zlib: no memory");
   }
-  if (data.size() > std::numeric_limits<uInt>::max()) return LibraryError("zlib", "more than 4 GiB");
   std::string out(deflateBound(&stream, data.size()), '\0');
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(data.data()));
   stream.avail_in = static_cast<uInt>(data.size());
