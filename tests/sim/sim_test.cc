@@ -6,6 +6,7 @@
 //  - DOHLE_SIM_NODES=n runs only clusters of n nodes.
 //  - DOHLE_SIM_JOBS=n runs n seeds in parallel, in separate processes.
 //  - DOHLE_SEED=s repeats the run of one seed, with debug logging and a list of its faults.
+//  - DOHLE_SIM_NO_CALM=1 runs without quiet periods, as the regression seeds do.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -39,16 +40,20 @@ using Clock = std::chrono::steady_clock;
 
 uint64_t g_seed = 0;
 int g_nodes = 1;
+// The additional environment variable, if any, that is needed to repeat the latest run.
+const char* g_calm_setting = "";
 
 // Prints the seed on SIGABRT, so that a failed invariant check can be reproduced.
 void SayTheSeed(int) {
-  std::fprintf(stderr, "aborted; repeat with DOHLE_SIM_NODES=%d DOHLE_SEED=%llu tests/run sim_test\n",
-               g_nodes, static_cast<unsigned long long>(g_seed));
+  std::fprintf(stderr, "aborted; repeat with %sDOHLE_SIM_NODES=%d DOHLE_SEED=%llu tests/run sim_test\n",
+               g_calm_setting, g_nodes, static_cast<unsigned long long>(g_seed));
 }
 
 RunResult RunOne(uint64_t seed, int nodes, CalmMinutes calm = CalmMinutes::kNowAndThen) {
   g_seed = seed;
   g_nodes = nodes;
+  if (NumberFromEnvironment("DOHLE_SIM_NO_CALM").value_or(0) != 0) calm = CalmMinutes::kNever;
+  g_calm_setting = calm == CalmMinutes::kNever ? "DOHLE_SIM_NO_CALM=1 " : "";
   ClusterOptions options;
   options.nodes = nodes;
   return RunSeed(seed, options, calm);
@@ -103,8 +108,9 @@ Extent ExtentOf(const Size& size) {
 std::string Describe(uint64_t seed, int nodes, const RunResult& result) {
   std::string text = fmt::format("seed {}:\n", seed);
   for (const std::string& violation : result.violations) text += "  " + violation + "\n";
-  return text + fmt::format("faults:\n{}{}\nrepeat with DOHLE_SIM_NODES={} DOHLE_SEED={} tests/run sim_test",
-                            result.faults, result.summary, nodes, seed);
+  return text +
+         fmt::format("faults:\n{}{}\nrepeat with {}DOHLE_SIM_NODES={} DOHLE_SEED={} tests/run sim_test",
+                     result.faults, result.summary, g_calm_setting, nodes, seed);
 }
 
 // The results of the seeds that one process has run.
@@ -241,8 +247,9 @@ TEST(SeedsThatFoundTest, FindNoViolations) {
     // These seeds were found without quiet periods, which would change the sequence of random numbers.
     const RunResult result = RunOne(found.seed, found.nodes, CalmMinutes::kNever);
     for (const std::string& violation : result.violations) {
-      ADD_FAILURE() << found.bug << "; " << violation << "\nrepeat with DOHLE_SIM_NODES=" << found.nodes
-                    << " DOHLE_SEED=" << found.seed << " tests/run sim_test";
+      ADD_FAILURE() << found.bug << "; " << violation << "\nrepeat with " << g_calm_setting
+                    << "DOHLE_SIM_NODES=" << found.nodes << " DOHLE_SEED=" << found.seed
+                    << " tests/run sim_test";
     }
   }
 }
