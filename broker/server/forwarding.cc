@@ -51,7 +51,18 @@ env::Task<StatusOr<std::string>> ForwardFrame(RequestContext& context, std::stri
 
 namespace {
 
-// Does the work of ForwardToController(). Sets `overloaded` if too many requests are waiting already.
+// The result of an attempt to forward a request.
+struct Forwarded {
+  // True if the request must be served locally, because this node is the active controller or because no
+  // active controller could be reached.
+  bool serve_here = false;
+  // The encoded response for the client, if `serve_here` is false. It is nullopt if the controller rejected
+  // the envelope, in which case the connection is closed.
+  std::optional<kafka::EncodedMessage> answer;
+};
+
+// Forwards the whole request, unless this node is the active controller. Calls RequestContext::AllowNext()
+// before it waits for the controller. Sets `overloaded` if too many requests are waiting already.
 env::Task<Forwarded> Forward(RequestContext& context, bool* overloaded) {
   Forwarded result;
   if (context.services.controller_channel.is_local()) {
@@ -77,11 +88,6 @@ env::Task<Forwarded> Forward(RequestContext& context, bool* overloaded) {
 }
 
 }  // namespace
-
-env::Task<Forwarded> ForwardToController(RequestContext& context) {
-  bool overloaded = false;
-  co_return co_await Forward(context, &overloaded);
-}
 
 env::Task<bool> MayAskAgain(RequestContext& context) {
   const auto& errors = context.errors.others;

@@ -26,20 +26,6 @@ namespace dohle::server {
 // the request timeout of most clients.
 inline constexpr absl::Duration kForwardPatience = absl::Seconds(25);
 
-// The result of an attempt to forward a request.
-struct Forwarded {
-  // True if the request must be served locally, because this node is the active controller or because no
-  // active controller could be reached.
-  bool serve_here = false;
-  // The encoded response for the client, if `serve_here` is false. It is nullopt if the controller rejected
-  // the envelope, in which case the connection is closed.
-  std::optional<kafka::EncodedMessage> answer;
-};
-
-// Forwards the whole request, unless this node is the active controller. Calls RequestContext::AllowNext()
-// before it waits for the controller.
-env::Task<Forwarded> ForwardToController(RequestContext& context);
-
 // Decides whether to retry a request that has just been served locally. Returns true, after a short wait, if
 // `context.errors` contains NOT_CONTROLLER, this node is not the active controller, and kForwardPatience has
 // not elapsed.

@@ -65,6 +65,16 @@ class ForwardingTest : public testing::Test {
   T Run(env::Task<T> task) {
     return env::RunInWorld(world_, executor(), std::move(task)).value();
   }
+  static env::Task<std::optional<kafka::EncodedMessage>> ServeLocally(RequestContext&, std::string_view) {
+    kafka::EncodedMessage response;
+    response.bytes = "local";
+    co_return std::move(response);
+  }
+  // Serves the request with a local handler whose response is "local".
+  std::optional<kafka::EncodedMessage> Serve(RequestContext& context) {
+    const auto accept = [](RequestContext&, std::string_view) { return true; };
+    return Run(ServeOnActiveController(context, context.frame(), accept, &ServeLocally));
+  }
 
   env::SimWorld world_;
   env::SimNode& node_;
@@ -82,10 +92,9 @@ TEST_F(ForwardingTest, ForwardsRequestUnchanged) {
   std::string frame = "header and body";
   answer_ = "header and answer";
   RequestContext context(*services_, connection_, frame, node_.env().clock.Now());
-  const Forwarded forwarded = Run(ForwardToController(context));
-  EXPECT_FALSE(forwarded.serve_here);
-  ASSERT_TRUE(forwarded.answer);
-  EXPECT_EQ(forwarded.answer->bytes, std::string("\0\0\0\x11", 4) + answer_);
+  const std::optional<kafka::EncodedMessage> response = Serve(context);
+  ASSERT_TRUE(response);
+  EXPECT_EQ(response->bytes, std::string("\0\0\0\x11", 4) + answer_);
   EXPECT_EQ(data_, frame);
   EXPECT_EQ(host_bytes_, "\x0a\x01\x02\x03");
   kafka::DefaultPrincipalData principal;
@@ -99,9 +108,8 @@ TEST_F(ForwardingTest, ClosesConnectionWhenControllerRejectsEnvelope) {
   std::string frame = "x";
   error_ = static_cast<int16_t>(kafka::ErrorCode::kUnsupportedVersion);
   RequestContext context(*services_, connection_, frame, node_.env().clock.Now());
-  const Forwarded forwarded = Run(ForwardToController(context));
-  EXPECT_FALSE(forwarded.serve_here);
-  EXPECT_FALSE(forwarded.answer);
+  const std::optional<kafka::EncodedMessage> response = Serve(context);
+  EXPECT_FALSE(response);
   EXPECT_TRUE(context.close_connection());
 }
 
@@ -111,8 +119,9 @@ TEST_F(ForwardingTest, ServesLocallyWhenNoControllerBecomesActive) {
   error_ = static_cast<int16_t>(kafka::ErrorCode::kNotController);
   RequestContext context(*services_, connection_, frame, node_.env().clock.Now());
   const env::MonotonicTime before = node_.env().clock.Now();
-  const Forwarded forwarded = Run(ForwardToController(context));
-  EXPECT_TRUE(forwarded.serve_here);
+  const std::optional<kafka::EncodedMessage> response = Serve(context);
+  ASSERT_TRUE(response);
+  EXPECT_EQ(response->bytes, "local");
   EXPECT_GE(node_.env().clock.Now() - before, kForwardPatience);
 }
 
