@@ -5,7 +5,6 @@
 // Example:
 //
 //   auto properties = ParseProperties(text);      // An empty map is valid too.
-//   ApplyOverrides(overrides, *properties);
 //   auto loaded = LoadBrokerConfig(*properties);  // An error has a message for the user.
 //   for (const std::string& warning : loaded->warnings) log::Warning("config", "{}", warning);
 #pragma once

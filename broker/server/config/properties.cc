@@ -184,15 +184,4 @@ StatusOr<ConfigMap> ParseProperties(std::string_view text) {
   return properties;
 }
 
-Status ApplyOverrides(std::span<const std::string> overrides, ConfigMap& properties) {
-  for (const std::string& text : overrides) {
-    const size_t equals = text.find('=');
-    if (equals == std::string::npos || equals == 0) {
-      return MakeStatus(StatusCode::kInvalidArgument, "--override {}: expected key=value", text);
-    }
-    properties[text.substr(0, equals)] = text.substr(equals + 1);
-  }
-  return OkStatus();
-}
-
 }  // namespace dohle::server

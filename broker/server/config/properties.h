@@ -3,7 +3,6 @@
 // The functions are pure and may be called on any thread.
 #pragma once
 
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,9 +32,5 @@ struct PropertyLine {
 // Parses the same format as ParseProperties(), but returns every entry in the order of the file, including
 // repeated and malformed ones. Returns kInvalidArgument only if the file is too large.
 StatusOr<std::vector<PropertyLine>> ParsePropertyLines(std::string_view text);
-
-// Applies the "key=value" arguments of --override to `properties`, in order. Returns kInvalidArgument if an
-// argument has no '=' or an empty key.
-Status ApplyOverrides(std::span<const std::string> overrides, ConfigMap& properties);
 
 }  // namespace dohle::server

@@ -59,14 +59,5 @@ TEST(Properties, RejectsOversizedFile) {
   EXPECT_FALSE(ParseProperties(std::string(kMaxPropertiesBytes + 1, 'a')).ok());
 }
 
-TEST(Properties, Overrides) {
-  ConfigMap properties{{"a", "1"}, {"b", "2"}};
-  const std::vector<std::string> overrides{"a=5", "c=x=y", "a=6"};
-  ASSERT_TRUE(ApplyOverrides(overrides, properties).ok());
-  EXPECT_THAT(properties, ElementsAre(Pair("a", "6"), Pair("b", "2"), Pair("c", "x=y")));
-  const std::vector<std::string> bad{"a"};
-  EXPECT_EQ(Message(ApplyOverrides(bad, properties)), "--override a: expected key=value");
-}
-
 }  // namespace
 }  // namespace dohle::server

@@ -44,14 +44,15 @@ StatusOr<server::LoadedConfig> Load(const char* spec, resources::Addressing addr
   const resources::Member member{.id = id, .founder = quorum.IsFounder(id)};
   const auto pod = resources::BuildPod(subject, member, {{"demo-outside-0", {.node_port = 31000}}});
   EXPECT_EQ(pod.blocked_by, "");
-  std::vector<std::string> overrides;
   const json& arguments = pod.body["spec"]["containers"][0]["args"];
   for (size_t i = 1; i + 1 < arguments.size(); i += 2) {
     EXPECT_EQ(arguments[i], "--override");
-    overrides.push_back(Expanded(arguments[i + 1].get<std::string>()));
-    if (overrides.back().starts_with("node.id=")) overrides.back() = fmt::format("node.id={}", id);
+    const std::string setting = Expanded(arguments[i + 1].get<std::string>());
+    const size_t equals = setting.find('=');
+    EXPECT_NE(equals, std::string::npos) << setting;
+    const std::string key = setting.substr(0, equals);
+    properties[key] = key == "node.id" ? std::to_string(id) : setting.substr(equals + 1);
   }
-  DOHLE_RETURN_IF_ERROR(server::ApplyOverrides(overrides, properties));
   return server::LoadBrokerConfig(std::move(properties));
 }
 
