@@ -56,18 +56,32 @@ std::string RedactedLines(const std::string& text) {
   return redacted;
 }
 
+void Redact(Json& value);
+
+// Annotations such as kubectl.kubernetes.io/last-applied-configuration hold JSON inside a string.
+std::string RedactedText(const std::string& text) {
+  const size_t first = text.find_first_not_of(" \t\r\n");
+  if (first != std::string::npos && (text[first] == '{' || text[first] == '[')) {
+    if (StatusOr<Json> embedded = k8s::ParseJson(text); embedded.ok()) {
+      Redact(*embedded);
+      return k8s::WriteJson(*embedded);
+    }
+  }
+  return RedactedLines(text);
+}
+
 void Redact(Json& value) {
   if (value.is_array()) {
     for (Json& element : value) Redact(element);
   }
-  if (value.is_string()) value = RedactedLines(value.get_ref<const std::string&>());
+  if (value.is_string()) value = RedactedText(value.get_ref<const std::string&>());
   if (!value.is_object()) return;
   value.erase("managedFields");
   // In an environment variable, the key is a field: {"name": "X_PASSWORD", "value": "..."}.
   const std::string name = FindString(value, "name");
   if (MayBeSecret(name) && value.contains("value")) value["value"] = kRedacted;
   for (auto& [key, inner] : value.items()) {
-    if (MayBeSecret(key) && inner.is_string()) {
+    if (MayBeSecret(key) && (inner.is_string() || inner.is_number())) {
       inner = kRedacted;
     } else {
       Redact(inner);

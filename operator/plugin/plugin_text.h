@@ -12,9 +12,9 @@ namespace dohle::plugin {
 std::string StatusText(const k8s::Json& cluster);
 std::string PlanText(const k8s::Json& cluster);
 
-// Returns `objects` as a JSON List that users can share. Removes managedFields. Redacts string values whose
-// key suggests a secret (passwords, JAAS configuration, tokens and private keys) in maps, in environment
-// variables and in properties files.
+// Returns `objects` as a JSON List that users can share. Removes managedFields. Redacts strings and numbers
+// whose key suggests a secret (passwords, JAAS configuration, tokens and private keys) in maps, in
+// environment variables, in properties files and in JSON inside strings.
 std::string ReportText(std::vector<k8s::Json> objects);
 
 }  // namespace dohle::plugin

@@ -88,5 +88,15 @@ TEST(PluginTextTest, AReportHasNoSecrets) {
   EXPECT_THAT(report, HasSubstr("log.retention.hours"));
 }
 
+TEST(PluginTextTest, RedactsNumbersAndJsonInsideStrings) {
+  Json cluster = k8s::ReadJson(R"({"spec":{"config":{"ssl.key.password":314159}}})");
+  cluster["metadata"]["annotations"]["kubectl.kubernetes.io/last-applied-configuration"] =
+      R"({"spec":{"config":{"ssl.keystore.password":"hush","compression.type":"zstd"}}})";
+  const std::string report = ReportText({cluster});
+  EXPECT_THAT(report, Not(HasSubstr("hush")));
+  EXPECT_THAT(report, Not(HasSubstr("314159")));
+  EXPECT_THAT(report, HasSubstr("zstd"));
+}
+
 }  // namespace
 }  // namespace dohle::plugin
