@@ -12,6 +12,7 @@
 #include "absl/functional/function_ref.h"
 #include "lib/base/aligned_text.h"
 #include "operator/k8s/object.h"
+#include "operator/resources/names.h"
 
 namespace dohle::plugin {
 namespace {
@@ -56,6 +57,20 @@ std::string RedactedLines(const std::string& text) {
   return redacted;
 }
 
+// Redacts the digest in names such as "main-config-0123456789abcdef". It covers all of server.properties, so
+// a reader could use it to test guesses of a password.
+std::string WithoutConfigDigests(std::string text) {
+  constexpr size_t kDigestLength = 16;
+  const std::string prefix = resources::ConfigMapName("") + "-";
+  for (size_t at = 0; (at = text.find(prefix, at)) != std::string::npos;) {
+    at += prefix.size();
+    const size_t end = std::min(text.find_first_not_of("0123456789abcdef", at), text.size());
+    if (end - at >= kDigestLength) text.replace(at, kDigestLength, kRedacted);
+    --at;  // The hyphen may also begin the next match.
+  }
+  return text;
+}
+
 void Redact(Json& value);
 
 // Annotations such as kubectl.kubernetes.io/last-applied-configuration hold JSON inside a string.
@@ -81,7 +96,9 @@ void Redact(Json& value) {
   const std::string name = FindString(value, "name");
   if (MayBeSecret(name) && value.contains("value")) value["value"] = kRedacted;
   for (auto& [key, inner] : value.items()) {
-    if (MayBeSecret(key) && (inner.is_string() || inner.is_number())) {
+    // The revision is a digest that covers the passwords in server.properties.
+    const bool secret = MayBeSecret(key) || key == resources::kRevisionAnnotation;
+    if (secret && (inner.is_string() || inner.is_number())) {
       inner = kRedacted;
     } else {
       Redact(inner);
@@ -182,7 +199,7 @@ std::string ReportText(std::vector<Json> objects) {
     Redact(object);
     list["items"].push_back(std::move(object));
   }
-  return k8s::WriteJson(list, 2) + "\n";
+  return WithoutConfigDigests(k8s::WriteJson(list, 2)) + "\n";
 }
 
 }  // namespace dohle::plugin

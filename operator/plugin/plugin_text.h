@@ -14,7 +14,8 @@ std::string PlanText(const k8s::Json& cluster);
 
 // Returns `objects` as a JSON List that users can share. Removes managedFields. Redacts strings and numbers
 // whose key suggests a secret (passwords, JAAS configuration, tokens and private keys) in maps, in
-// environment variables, in properties files and in JSON inside strings.
+// environment variables, in properties files and in JSON inside strings. Also redacts the digests of such
+// values.
 std::string ReportText(std::vector<k8s::Json> objects);
 
 }  // namespace dohle::plugin
