@@ -53,8 +53,7 @@ std::string WhyNotNow(const Topology& topology, const Formation& formation) {
     const auto voter = std::find_if(voters.begin(), voters.end(),
                                     [&](const QuorumVoter& one) { return one.id == NodeId(member.id); });
     if (voter == voters.end()) return fmt::format("controller {} doesn't vote yet", member.id);
-    if (voter->ms_since_caught_up < 0 || voter->ms_since_caught_up > kCaughtUpMs)
-      return fmt::format("controller {} hasn't caught up", member.id);
+    if (!CaughtUpWithin(*voter, kCaughtUpMs)) return fmt::format("controller {} hasn't caught up", member.id);
   }
   return "";
 }
@@ -71,8 +70,7 @@ bool IsRemembered(const Topology* topology, int32_t id) {
   if (topology == nullptr) return true;
   const auto& observers = topology->quorum.observers;
   return std::any_of(observers.begin(), observers.end(), [&](const QuorumVoter& observer) {
-    return observer.id == NodeId(id) && observer.ms_since_caught_up >= 0 &&
-           observer.ms_since_caught_up <= kCaughtUpMs;
+    return observer.id == NodeId(id) && CaughtUpWithin(observer, kCaughtUpMs);
   });
 }
 

@@ -84,7 +84,7 @@ class Planner {
   bool Counts(NodeId id) const {
     const auto& voters = sight_.topology->quorum.voters;
     return std::any_of(voters.begin(), voters.end(), [&](const QuorumVoter& voter) {
-      return voter.id == id && voter.ms_since_caught_up >= 0 && voter.ms_since_caught_up <= kVoterLagLimitMs;
+      return voter.id == id && CaughtUpWithin(voter, kVoterLagLimitMs);
     });
   }
 

@@ -12,9 +12,7 @@ namespace {
 
 using Kind = VoterChange::Kind;
 
-bool CaughtUp(const QuorumVoter& replica) {
-  return replica.ms_since_caught_up >= 0 && replica.ms_since_caught_up <= kCaughtUpMs;
-}
+bool CaughtUp(const QuorumVoter& replica) { return CaughtUpWithin(replica, kCaughtUpMs); }
 
 class Chooser {
  public:

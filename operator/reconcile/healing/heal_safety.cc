@@ -61,7 +61,7 @@ std::string WhyNoRestart(const Topology& topology, NodeId broker) {
       std::any_of(voters.begin(), voters.end(), [&](const QuorumVoter& voter) { return voter.id == broker; });
   if (!votes) return "";
   const auto agree = std::count_if(voters.begin(), voters.end(), [&](const QuorumVoter& voter) {
-    const bool caught_up = voter.ms_since_caught_up >= 0 && voter.ms_since_caught_up <= kVoterLagLimitMs;
+    const bool caught_up = CaughtUpWithin(voter, kVoterLagLimitMs);
     return voter.id != broker && caught_up;
   });
   const size_t majority = voters.size() / 2 + 1;

@@ -89,6 +89,11 @@ struct QuorumVoter {
   int64_t ms_since_caught_up = -1;
 };
 
+// Returns true if `voter` is known to have had the leader's entire log within the last `limit_ms`.
+inline bool CaughtUpWithin(const QuorumVoter& voter, int64_t limit_ms) {
+  return voter.ms_since_caught_up >= 0 && voter.ms_since_caught_up <= limit_ms;
+}
+
 struct QuorumPlace {
   NodeId leader = kNoNode;  // The active controller.
   int32_t leader_epoch = -1;

@@ -33,6 +33,7 @@ inline Topology TestTopology(int brokers, int voters, int racks = 0) {
     QuorumVoter voter;
     voter.id = NodeId(id);
     voter.log_end_offset = 100;
+    voter.ms_since_caught_up = 0;
     topology.quorum.voters.push_back(voter);
     topology.quorum.leader = voter.id;
   }

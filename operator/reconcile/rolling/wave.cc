@@ -85,7 +85,7 @@ class Conflicts {
     const QuorumPlace& quorum = topology.quorum;
     const auto is_current = [&](const QuorumVoter& voter) {
       return voter.id == quorum.leader ||
-             (voter.log_end_offset >= 0 && voter.ms_since_caught_up <= kVoterLagLimitMs);
+             (voter.log_end_offset >= 0 && CaughtUpWithin(voter, kVoterLagLimitMs));
     };
     const auto caught_up =
         static_cast<size_t>(std::count_if(quorum.voters.begin(), quorum.voters.end(), is_current));

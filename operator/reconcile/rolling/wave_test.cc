@@ -86,6 +86,12 @@ TEST(WaveTest, TheQuorumKeepsAMajority) {
             "1: as many at once as no partition and no quorum forbids; 0 after");
 }
 
+TEST(WaveTest, AVoterThatHasNeverCaughtUpLagsBehind) {
+  Topology topology = TestTopology(3, 3);
+  topology.quorum.voters[1].ms_since_caught_up = -1;
+  EXPECT_EQ(Text(NextWave(topology, {NodeId(0)}, 3)), ": voter 1 of the quorum lags behind; 0 after");
+}
+
 TEST(WaveTest, PlacesGivenBrokerInLastWave) {
   const auto with_last = [](const Topology& topology, int last, size_t width) {
     return Text(NextWave(topology, All(static_cast<int>(topology.brokers.size())), width, NodeId(last)));

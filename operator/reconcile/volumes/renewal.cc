@@ -21,9 +21,7 @@ const BrokerPlace* Find(const Topology& topology, NodeId id) {
   return it == topology.brokers.end() ? nullptr : &*it;
 }
 
-bool CaughtUp(const QuorumVoter& voter) {
-  return voter.ms_since_caught_up >= 0 && voter.ms_since_caught_up <= kCaughtUpWithinMs;
-}
+bool CaughtUp(const QuorumVoter& voter) { return CaughtUpWithin(voter, kCaughtUpWithinMs); }
 
 // Returns true if another broker could take over the replica that broker `id` has of `partition`.
 bool HasOtherPlace(const Topology& topology, const PartitionPlace& partition, NodeId id) {
