@@ -462,7 +462,7 @@ void Fail(TopicDecision& decision, const TopicInput& input, const TopicWorld& wo
   if (resource.meta.deleting()) {
     const int64_t since_ms = std::max(*resource.meta.deletion_time_ms, input.deletion_seen_ms);
     const bool patient = world.now_ms - since_ms < kDeletionPatienceMs;
-    if (patient && !(input.namespace_terminating && !answered)) {
+    if (patient) {
       decision.finalizer = TopicDecision::Finalizer::kKeep;
       decision.again = absl::Seconds(1);
       SetReady(decision, input, world, false, reason::kDeleting,

@@ -99,7 +99,6 @@ struct TopicInput {
   const api::TopicStatus* status = nullptr;
   bool finalizer = false;
   int64_t deletion_seen_ms = 0;  // The time when this process first saw that the Topic is being deleted.
-  bool namespace_terminating = false;
   TopicOwnership ownership;
   const ObservedTopic* topic = nullptr;                  // Null if the topic does not exist.
   const kafka::client::TopicConfigs* configs = nullptr;  // Null if they were not read this time.

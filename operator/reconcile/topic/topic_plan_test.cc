@@ -9,7 +9,6 @@
 //   unreachable MS     The cluster has not responded for this long.
 //   owner NAME         Another Topic manages the topic.
 //   successor NAME     Another Topic waits for the topic.
-//   terminating        The namespace is being deleted.
 //   unclear            A request to create the topic got no response.
 //   fails CODE TEXT    Kafka rejects the actions. With `lost`, it does not respond.
 //   replication BROKERS FEWEST MOST PARTITIONS REPLICAS...
@@ -65,7 +64,7 @@ struct Scene {
   ObservedTopic topic;
   kafka::client::TopicConfigs configs;
   int64_t deletion_seen_ms = 0;
-  bool seen = false, looked = false, terminating = false, unclear = false;
+  bool seen = false, looked = false, unclear = false;
   TopicWorld world;
   std::optional<Status> failure;
   std::optional<TopicScaling> scaling;
@@ -159,7 +158,6 @@ struct Scene {
     if (verb == "seen") return ReadSeen(in);
     if (verb == "autoscaling") return ReadAutoscaling(in);
     if (verb == "wants" || verb == "holds") return ReadWish(in, verb == "wants");
-    if (verb == "terminating") terminating = true;
     if (verb == "unclear") unclear = true;
     if (verb == "replication") ReadReplication(in);
     if (verb == "lost") failure = MakeStatus(StatusCode::kUnavailable, "connection to a:1 is gone");
@@ -192,7 +190,6 @@ struct Scene {
     input.status = &resource.status;
     input.finalizer = resource.meta.HasFinalizer(kTopicFinalizer);
     input.deletion_seen_ms = deletion_seen_ms;
-    input.namespace_terminating = terminating;
     input.ownership = ownership;
     input.topic = seen ? &topic : nullptr;
     input.configs = looked ? &configs : nullptr;

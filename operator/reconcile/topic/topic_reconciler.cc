@@ -391,9 +391,6 @@ bool TopicReconciler::FillInput(const Turn& turn, const Candidate& candidate, To
   input.finalizer = record.finalizer.value_or(resource.meta.HasFinalizer(kTopicFinalizer));
   input.deletion_seen_ms = record.deletion_seen_ms;
   input.creation_unclear = record.creation_unclear;
-  if (turn.inputs.namespace_terminating) {
-    input.namespace_terminating = turn.inputs.namespace_terminating(resource.meta.name.ns);
-  }
   if (turn.world.cluster.state != KafkaCluster::State::kReady || !turn.world.reached.ok()) return true;
   if (!resource.faults.empty() && !resource.meta.deleting()) return true;
   if (turn.sight.unknown.contains(name) || !candidate.ownership) return false;

@@ -54,8 +54,6 @@ struct TopicInputs {
   KafkaCluster cluster;
   std::vector<TopicRef> topics;  // All Topics that refer to the cluster, in any order.
   size_t of_all = 0;             // The number of Topics in all clusters together.
-  // Returns true if the namespace is being deleted.
-  std::function<bool(const std::string& ns)> namespace_terminating;
   // Returns the measurements of a topic, if there are any.
   std::function<std::optional<TopicMeasures>(const std::string& topic)> measures;
   // Returns the autoscaler's decision for a topic, if there is one.
