@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/env/sleep.h"
 #include "operator/resources/pod_parts.h"
 #include "tests/operator/cluster_world.h"
 #include "tests/support/test_scale.h"
@@ -24,6 +25,8 @@ class WellKafka : public reconcile::KafkaControl {
  public:
   env::Task<StatusOr<reconcile::Topology>> Observe(std::string) override {
     if (!answers) co_return MakeStatus(StatusCode::kUnavailable, "nobody answers");
+    ++observations;
+    if (delay > absl::ZeroDuration()) co_await env::Sleep(delay);
     reconcile::Topology topology;
     topology.cluster_id = "the-cluster";
     co_return topology;
@@ -37,6 +40,8 @@ class WellKafka : public reconcile::KafkaControl {
     co_return MakeStatus(StatusCode::kUnimplemented, "nothing is asked of a single broker");
   }
   bool answers = true;
+  int observations = 0;
+  absl::Duration delay;  // The time that a successful observation takes.
   reconcile::Features features = {{"metadata.version", {29, 29}}};
 };
 
@@ -53,6 +58,13 @@ class ClusterControllerTest : public ClusterWorld, public testing::TestWithParam
   env::Task<void> ApplyCluster(Json spec, Json annotations = Json::object()) {
     spec.emplace("brokers", 1);
     return ClusterWorld::ApplyCluster(std::move(spec), std::move(annotations));
+  }
+
+  env::Task<void> DeleteCluster() {
+    const k8s::ObjectName name{"ns", "quickstart"};
+    const k8s::DeleteOptions options;
+    const Status deleted = co_await store_->Delete(k8s::kClusters, name, options);
+    EXPECT_TRUE(deleted.ok()) << deleted;
   }
 
   // Pods become ready shortly after their creation, and disappear shortly after their deletion.
@@ -405,6 +417,20 @@ TEST_P(ClusterControllerTest, ABrokerWaitsForItsRack) {
   world_.RunFor(absl::Minutes(10));
   EXPECT_EQ(faulty_->writes(), writes);
   EXPECT_EQ(started_, 2);
+}
+
+TEST_P(ClusterControllerTest, ARecreatedClusterDoesNotGetTheStatusOfItsPredecessor) {
+  kafka_.delay = absl::Seconds(2);
+  StartOperator();
+  Do(ApplyCluster(Json::object()));
+  ASSERT_TRUE(world_.RunUntil([&] { return kafka_.observations > 0; }, absl::Minutes(1)));
+  // The Cluster is replaced while the only successful observation is in progress.
+  kafka_.answers = false;
+  Do(DeleteCluster());
+  world_.RunFor(absl::Milliseconds(100));
+  Do(ApplyCluster(Json::object()));
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(k8s::FindString(Cluster(), "status.clusterId"), "");
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ClusterControllerTest, testing::ValuesIn(Seeds(1, 6)));

@@ -333,6 +333,7 @@ env::Task<Status> ClusterReconciler::WriteStatus(Ref cluster, api::ClusterStatus
   k8s::Json encoded = api::EncodeStatus(status);
   if (encoded == api::EncodeStatus(cluster->status)) co_return OkStatus();
   k8s::Json object = k8s::NewObject(k8s::kClusters, cluster->meta.name);
+  object["metadata"]["uid"] = cluster->meta.uid;
   object["status"] = std::move(encoded);
   k8s::ApplyOptions options;
   options.field_manager = kFieldManager;
