@@ -124,6 +124,17 @@ bool IsRetriable(const Status& failure) {
          absl::IsCancelled(failure) || absl::IsNotFound(failure) || absl::IsAlreadyExists(failure);
 }
 
+// Returns the first of the most severe ailments. `ailments` must not be empty.
+const Ailment& MostSevere(const std::vector<Ailment>& ailments) {
+  // Reasons that are not listed rank last.
+  static constexpr std::string_view kBySeverity[] = {
+      "RepeatedVolumeFailure", "DiskFailed",       "VolumeLost",          "NodeLost",
+      "DataDamaged",           "VolumeUnwritable", "PodStuckTerminating", "BrokerHung"};
+  return *std::ranges::min_element(ailments, {}, [](const Ailment& ailment) {
+    return std::ranges::find(kBySeverity, std::string_view(ailment.reason));
+  });
+}
+
 // Returns everything that is wrong with the Cluster, with the most important problem first.
 std::vector<Verdict> Problems(const ClusterSighting& s, bool catches_up) {
   std::vector<Verdict> problems;
@@ -133,7 +144,10 @@ std::vector<Verdict> Problems(const ClusterSighting& s, bool catches_up) {
     problems.push_back(
         {true, kReasonStepFailed, std::string(Message(s.step_failure)), IsRetriable(s.step_failure)});
   }
-  if (!s.ailments.empty()) problems.push_back({true, s.ailments.front().reason, s.ailments.front().message});
+  if (!s.ailments.empty()) {
+    const Ailment& ailment = MostSevere(s.ailments);
+    problems.push_back({true, ailment.reason, ailment.message});
+  }
   // A new Pod is unschedulable until its volume has been provisioned.
   if (const PodState* pod = FirstInTrouble(s))
     problems.push_back({true, pod->trouble, pod->trouble_message, pod->trouble == "Unschedulable"});

@@ -117,5 +117,13 @@ TEST_F(StatusReporterTest, AClusterWithAnInvalidSpecStillServes) {
   EXPECT_EQ(ReportAfter(1), "Invalid Ready=True Degraded=True");
 }
 
+TEST_F(StatusReporterTest, ReportsTheMostSevereAilment) {
+  ReportAfter(1);
+  observed_.ailments = {{"BrokerHung", "broker 0"}, {"DiskFailed", "broker 2"}, {"DiskFailed", "broker 3"}};
+  ReportAfter(1);
+  EXPECT_EQ(Condition("Degraded").reason, "DiskFailed");
+  EXPECT_EQ(Condition("Degraded").message, "broker 2");
+}
+
 }  // namespace
 }  // namespace dohle::reconcile
