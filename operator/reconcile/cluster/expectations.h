@@ -4,6 +4,7 @@
 // Expectations is not thread-safe. It must be used on one executor.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -28,10 +29,13 @@ class Expectations {
   // Records that a write has given the object the resource version `version`. Pass kGone after a deletion.
   // Nothing is recorded if the informer has already delivered the change.
   void Expect(const k8s::Resource& resource, const k8s::ObjectName& name, const std::string& version) {
+    // The watch event for an expired entry may never arrive.
+    const env::MonotonicTime now = clock_.Now();
+    absl::erase_if(pending_, [now](const auto& entry) { return !(now < entry.second.until); });
     const Key key{std::string(resource.plural), name};
     const auto shown = shown_.find(key);
     if (Reaches(shown == shown_.end() ? kGone : shown->second, version)) return;
-    pending_[key] = {version, clock_.Now() + kExpectationPatience};
+    pending_[key] = {version, now + kExpectationPatience};
   }
   // Records a change that the informer has delivered. `meta` is null if the object was deleted.
   void Seen(const k8s::Resource& resource, const k8s::ObjectName& name, const k8s::ObjectMeta* meta) {
@@ -51,6 +55,8 @@ class Expectations {
     const auto it = pending_.find({std::string(resource.plural), name});
     return it != pending_.end() && clock_.Now() < it->second.until;
   }
+  // Returns the number of stored writes, including expired ones that have not been erased yet.
+  size_t size() const { return pending_.size(); }
 
   // The version of an object that was deleted or is being deleted.
   inline static const std::string kGone;

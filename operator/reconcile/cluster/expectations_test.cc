@@ -74,5 +74,12 @@ TEST_F(ExpectationsTest, ALostWatchIsWaitedForTenSeconds) {
   EXPECT_FALSE(pending());
 }
 
+TEST_F(ExpectationsTest, ErasesExpiredEntries) {
+  expected_.Expect(k8s::kPods, {"ns", "other"}, "3");
+  world_.RunFor(kExpectationPatience);
+  Answer("7");
+  EXPECT_EQ(expected_.size(), 1U);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile
