@@ -327,7 +327,8 @@ PodNeeds NeedsOf(const Json& pod) {
     if (const std::string claim = k8s::FindString(volume, "persistentVolumeClaim.claimName"); !claim.empty())
       needs.claims.push_back(claim);
     const std::string map = k8s::FindString(volume, "configMap.name");
-    if (!map.empty() && !k8s::FindBool(volume, "configMap.optional", false)) needs.config_maps.push_back(map);
+    const bool optional = k8s::FindBool(volume, "configMap.optional", false);
+    if (!map.empty()) (optional ? needs.optional_config_maps : needs.config_maps).push_back(map);
   }
   return needs;
 }

@@ -71,7 +71,8 @@ std::string ContainerLogFile(const std::string& data_directory, const k8s::Objec
 // The objects that must exist before a Pod can start.
 struct PodNeeds {
   std::vector<std::string> claims;
-  std::vector<std::string> config_maps;  // Optional ConfigMaps are not included.
+  std::vector<std::string> config_maps;
+  std::vector<std::string> optional_config_maps;  // These are mounted if they exist.
 };
 PodNeeds NeedsOf(const k8s::Json& pod);
 

@@ -238,6 +238,13 @@ env::Task<StatusOr<PodPlan>> PodRunner::Plan(std::shared_ptr<Pod> pod) {
     if (!found.ok()) co_return found.status();
     maps[map] = std::move(*found);
   }
+  for (const std::string& map : needs.optional_config_maps) {
+    const ObjectName name{pod->name.ns, map};
+    StatusOr<Json> found = co_await client_.Get(k8s::kConfigMaps, name);
+    if (absl::IsNotFound(found.status())) continue;
+    if (!found.ok()) co_return found.status();
+    maps[map] = std::move(*found);
+  }
   PodSurroundings around;
   around.data_directory = options_.data_directory;
   around.program_directory = options_.program_directory;

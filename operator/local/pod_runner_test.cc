@@ -314,5 +314,19 @@ TEST_F(PodRunnerTest, StopsGracefullyAndResumesAfterRestart) {
   EXPECT_EQ(Container()["restartCount"], 1);
 }
 
+TEST_F(PodRunnerTest, MountsOptionalConfigMapsThatExist) {
+  Json map = k8s::NewObject(k8s::kConfigMaps, {"default", "present"});
+  map["data"]["file"] = "text";
+  ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, map)).ok());
+  Json pod = Pod();
+  for (const char* name : {"present", "absent"}) {
+    const Json volume = {{"name", name}, {"configMap", {{"name", name}, {"optional", true}}}};
+    pod["spec"]["volumes"].push_back(volume);
+  }
+  AddPod(pod);
+  EXPECT_EQ(node().env().file_system.ReadWhole("/data/pods/default/p/volumes/present/file").value_or(""),
+            "text");
+}
+
 }  // namespace
 }  // namespace dohle::local
