@@ -141,10 +141,6 @@ void PodRunner::OnPod(const ObjectName& name, const std::shared_ptr<const Json>&
 
 void PodRunner::Begin(const ObjectName& name, const std::shared_ptr<const Json>& object) {
   if (stop_.stopped()) return;
-  if (pods_.size() >= kMaxPods) {
-    log::Error("pods", "{} is not run: {} pods run already", k8s::ToString(name), pods_.size());
-    return;
-  }
   auto pod = std::make_shared<Pod>();
   pod->name = name;
   pod->uid = k8s::FindString(*object, "metadata.uid");
@@ -259,6 +255,14 @@ env::Task<StatusOr<PodPlan>> PodRunner::Plan(std::shared_ptr<Pod> pod) {
   co_return PlanPod(*pod->object, around);
 }
 
+Status PodRunner::CheckCapacity() const {
+  const auto running = std::count_if(pods_.begin(), pods_.end(),
+                                     [](const auto& entry) { return entry.second->containers_left > 0; });
+  if (static_cast<size_t>(running) < kMaxPods) return OkStatus();
+  return MakeStatus(StatusCode::kResourceExhausted,
+                    "Local mode runs at most {} Pods. This Pod starts when another one has ended.", kMaxPods);
+}
+
 Status PodRunner::WriteFiles(const PodPlan& plan) {
   for (const std::string& directory : plan.directories)
     DOHLE_RETURN_IF_ERROR(env_.file_system.CreateDirectories(directory));
@@ -273,7 +277,8 @@ env::Task<bool> PodRunner::Prepare(std::shared_ptr<Pod> pod) {
     pod->planning = true;
     const StatusOr<PodPlan> plan = co_await Plan(pod);
     pod->planning = false;
-    Status status = plan.ok() ? WriteFiles(*plan) : plan.status();
+    Status status = plan.ok() ? CheckCapacity() : plan.status();
+    if (status.ok()) status = WriteFiles(*plan);
     if (pod->stop.stopped()) break;
     if (status.ok()) {
       StartContainers(pod, *plan);
@@ -284,7 +289,8 @@ env::Task<bool> PodRunner::Prepare(std::shared_ptr<Pod> pod) {
       const bool wrong = status.code() == StatusCode::kInvalidArgument;
       pod->reason = wrong ? "CreateContainerConfigError" : "ContainerCreating";
       pod->message = message;
-      if (wrong) log::Error("pods", "{} can't be run: {}", k8s::ToString(pod->name), message);
+      if (wrong || absl::IsResourceExhausted(status))
+        log::Error("pods", "{} can't be run: {}", k8s::ToString(pod->name), message);
       MarkChanged(pod);
     }
     const bool stopped = co_await pod->stop.SleepFor(delay);

@@ -22,7 +22,7 @@
 namespace dohle::local {
 
 inline constexpr const char* kKubeletManager = "local-kubelet";
-inline constexpr size_t kMaxPods = 256;  // Further Pods are not started.
+inline constexpr size_t kMaxPods = 256;  // Further Pods stay pending until a running one ends.
 
 class PodRunner {
  public:
@@ -56,6 +56,8 @@ class PodRunner {
   env::Task<StatusOr<PodPlan>> Plan(std::shared_ptr<Pod> pod);
   bool Taken(const std::string& address) const;
   const std::string& AddressOf(const k8s::ObjectName& name);
+  // Returns kResourceExhausted if kMaxPods Pods are running.
+  Status CheckCapacity() const;
   Status WriteFiles(const PodPlan& plan);
   void StartContainers(const std::shared_ptr<Pod>& pod, const PodPlan& plan);
   env::Task<void> RunContainer(std::shared_ptr<Pod> pod, std::shared_ptr<ContainerLife> container);

@@ -328,5 +328,23 @@ TEST_F(PodRunnerTest, MountsOptionalConfigMapsThatExist) {
             "text");
 }
 
+TEST_F(PodRunnerTest, APodBeyondTheLimitWaitsForAFreeSlot) {
+  Json pod = Pod();
+  pod["spec"].erase("volumes");
+  pod["spec"]["containers"][0].erase("volumeMounts");
+  for (size_t i = 0; i < kMaxPods; ++i) {
+    Json other = pod;
+    other["metadata"]["name"] = "other-" + std::to_string(i);
+    ASSERT_TRUE(Do(store().Create(k8s::kPods, other)).ok());
+  }
+  ASSERT_TRUE(world().RunUntil([&] { return launcher_.launched().size() == kMaxPods; }, absl::Minutes(1)));
+  ASSERT_TRUE(Do(store().Create(k8s::kPods, pod)).ok());
+  world().RunFor(absl::Seconds(5));
+  EXPECT_EQ(k8s::FindString(Stored(), "status.phase"), "Pending");
+  ASSERT_TRUE(Do(store().Delete(k8s::kPods, {"default", "other-0"}, {})).ok());
+  world().RunFor(absl::Seconds(30));
+  EXPECT_EQ(k8s::FindString(Stored(), "status.phase"), "Running");
+}
+
 }  // namespace
 }  // namespace dohle::local
