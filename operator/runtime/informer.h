@@ -6,8 +6,8 @@
 //   env::Spawn(executor, informer.Run(stop));
 //
 // T must have a member `meta` of type k8s::ObjectMeta. Cached objects are immutable and shared, so callers
-// can keep them without copying. If an object cannot be decoded, the informer logs a warning and ignores that
-// update. The class is not thread-safe and must be used on one executor.
+// can keep them without copying. If an object cannot be decoded, the informer logs a warning and keeps the
+// previous version. The class is not thread-safe and must be used on one executor.
 #pragma once
 
 #include <cstdint>
@@ -86,6 +86,10 @@ class Informer : private ReflectorSink {
     StatusOr<T> decoded = decode_(object);
     if (!decoded.ok()) {
       log::Warning("operator", "one of the {} can't be read: {}", plural_, Message(decoded.status()));
+      // The object still exists, so EndList() must not report it as deleted.
+      if (listing_)
+        listed_.insert(k8s::ObjectName{k8s::FindString(object, "metadata.namespace"),
+                                       k8s::FindString(object, "metadata.name")});
       return;
     }
     auto after = std::make_shared<const T>(std::move(*decoded));

@@ -30,6 +30,15 @@ StatusOr<ConfigMap> ReadConfigMap(const Json& object) {
   return map;
 }
 
+// Reports every watch as expired, so that an informer lists the objects again and again.
+class ExpiredWatchClient : public FaultyClient {
+ public:
+  using FaultyClient::FaultyClient;
+  env::Task<StatusOr<std::unique_ptr<k8s::Watch>>> StartWatch(k8s::Resource, k8s::WatchOptions) override {
+    co_return MakeStatus(StatusCode::kOutOfRange, "The resource version is too old.");
+  }
+};
+
 class RuntimeTest : public ApiWorld, public testing::TestWithParam<uint64_t> {
  protected:
   RuntimeTest() : ApiWorld(GetParam()) {}
@@ -147,6 +156,27 @@ TEST_P(RuntimeTest, KeepsLeadershipWhenOneRequestIsLost) {
       ASSERT_TRUE(leader.Leads());
     }
   }
+}
+
+TEST_P(RuntimeTest, AnUndecodableObjectDoesNotLookDeletedAfterAList) {
+  ExpiredWatchClient client(*store_, node_.env().random);
+  bool decodable = true;
+  int failures = 0;
+  const auto decode = [&](const Json& object) -> StatusOr<ConfigMap> {
+    if (decodable) return ReadConfigMap(object);
+    ++failures;
+    return MakeStatus(StatusCode::kInvalidArgument, "The object cannot be decoded.");
+  };
+  runtime::Reflector::Scope scope;
+  scope.resource = k8s::kConfigMaps;
+  runtime::Informer<ConfigMap> informer(client, node_.env().random, scope, decode);
+  const k8s::ObjectName name{"ns", "map"};
+  Do(Apply(k8s::kConfigMaps, k8s::NewObject(k8s::kConfigMaps, name)));
+  Do(informer.Run(stop_));
+  ASSERT_TRUE(world_.RunUntil([&] { return informer.Get(name) != nullptr; }, absl::Minutes(5)));
+  decodable = false;
+  ASSERT_TRUE(world_.RunUntil([&] { return failures >= 2; }, absl::Minutes(5)));
+  EXPECT_NE(informer.Get(name), nullptr);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, RuntimeTest, testing::ValuesIn(Seeds(2, 8)));
