@@ -6,9 +6,9 @@
 namespace dohle::resources {
 namespace {
 
-// The properties with the update mode "cluster-wide". A test in tests/operator compares this list with the
-// broker's.
-constexpr std::array<std::string_view, 62> kKeys = {
+// The properties with the update mode "cluster-wide", except those that the broker reads only when it starts.
+// A test in tests/operator compares this list with the broker's.
+constexpr std::array<std::string_view, 60> kKeys = {
     "background.threads",
     "compression.gzip.level",
     "compression.lz4.level",
@@ -56,8 +56,6 @@ constexpr std::array<std::string_view, 62> kKeys = {
     "min.insync.replicas",
     "num.io.threads",
     "num.network.threads",
-    "num.recovery.threads.per.data.dir",
-    "num.replica.fetchers",
     "producer.id.expiration.ms",
     "remote.fetch.max.wait.ms",
     "remote.list.offsets.request.timeout.ms",

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/server/config/config_def.h"
+#include "broker/server/config/setting_effect.h"
 
 namespace dohle {
 namespace {
@@ -23,13 +24,16 @@ TEST(LiveConfigTest, MatchesDynamicBrokerKeys) {
   for (const server::ConfigKey& key : server::KeysOf(server::ConfigResource::kBroker)) {
     const bool live =
         key.mode == server::UpdateMode::kClusterWide && key.treatment != server::Treatment::kRefused;
-    if (live && !IsThrottle(key.name)) expected.emplace_back(key.name);
+    const bool needs_restart = !server::WhyStaticSettingIsIgnored(key.name) &&
+                               server::WhyStoredSettingIsIgnored(server::ConfigResource::kBroker, key.name);
+    if (live && !needs_restart && !IsThrottle(key.name)) expected.emplace_back(key.name);
   }
   std::sort(expected.begin(), expected.end());
   const std::vector<std::string> keys(resources::LiveKeys().begin(), resources::LiveKeys().end());
   EXPECT_EQ(keys, expected);
   for (const std::string& key : expected) EXPECT_TRUE(resources::IsLiveKey(key)) << key;
   EXPECT_FALSE(resources::IsLiveKey("log.retention.hours"));
+  EXPECT_FALSE(resources::IsLiveKey("num.replica.fetchers"));
 }
 
 }  // namespace
