@@ -255,5 +255,10 @@ TEST(BrokerConfigTest, UserValuesOverrideDefaultsButNotOperatorOwnedKeys) {
   EXPECT_THAT(text, Not(HasSubstr(std::string(kDataMountPath))));
 }
 
+TEST(ObjectsTest, DefaultPropertiesHaveNoTransactionSettings) {
+  const Built defaults(Cases()[0]);
+  EXPECT_EQ(ServerProperties(defaults.subject()).find("transaction."), std::string::npos);
+}
+
 }  // namespace
 }  // namespace dohle::resources
