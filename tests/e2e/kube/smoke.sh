@@ -26,8 +26,9 @@ kubectl exec web-2 -- rm /tmp/w/healthz
 kubectl wait --for=condition=Ready=false pod/web-2 --timeout=20s
 say "a failed readiness probe shows"
 
-! printf 'apiVersion: lab.example.com/v1\nkind: Broker\nmetadata: {name: b}\nspec: {replicas: 4}\n' |
-  kubectl apply -f - 2>/dev/null
+refusal=$(printf 'apiVersion: lab.example.com/v1\nkind: Broker\nmetadata: {name: b}\nspec: {replicas: 4}\n' |
+  kubectl apply -f - 2>&1 || true)
+grep -q 'replicas must be odd' <<<"$refusal"
 say "a CRD refuses"
 
 kubectl delete -f "$here/smoke" --wait >/dev/null
