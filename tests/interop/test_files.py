@@ -37,7 +37,6 @@ def files(module_broker):
 def test_segments(files):
     logs = sorted(files.partition.glob("*.log"))
     check(len(logs) >= 3, f"the partition has fewer than three segments: {[x.name for x in logs]}")
-    text = files.dump("--deep-iteration", "--verify-index-only", "--files", ",".join(map(str, logs)))
     text = files.dump("--deep-iteration", "--files", ",".join(map(str, logs)))
     offsets = [int(x) for x in re.findall(r"^\| offset: (\d+)", text, re.M)]
     equal(list(range(6000)), offsets, "the offsets of all records")
@@ -54,8 +53,10 @@ def test_indexes(files):
         text = files.dump("--index-sanity-check", "--files", ",".join(map(str, paths)))
         equal(len(paths), text.count("passed sanity check."), f"the number of passed sanity checks in {text}")
         text = files.dump("--files", ",".join(map(str, paths)))
+        verified = files.dump("--verify-index-only", "--files", ",".join(map(str, paths)))
         for fault in ("Mismatch", "not found", "Non-consecutive", "out of order", "Exception"):
             check(fault not in text, f"the dump of the .{suffix} files reports a problem: {text[-1500:]}")
+            check(fault not in verified, f"the verification of the .{suffix} files reports a problem: {verified[-1500:]}")
         entries = re.findall(r"^(offset|timestamp): \d+", text, re.M)
         check(len(entries) >= (100 if suffix == "index" else 10), f"the .{suffix} files have only {len(entries)} entries")
 
