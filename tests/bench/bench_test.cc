@@ -7,6 +7,7 @@
 #include "lib/env/posix/test_seed.h"
 #include "tests/bench/histogram.h"
 #include "tests/bench/wire.h"
+#include "tests/bench/workloads.h"
 
 namespace dohle::bench {
 namespace {
@@ -70,6 +71,13 @@ TEST(Answers, ParsersSurviveRandomBytes) {
     ProduceError(frame);
     CreateTopicError(frame);
   }
+}
+
+TEST(FetchLoad, ReadsTheErrorOfAFetchResponse) {
+  // The error code follows the correlation ID, the tagged fields and the throttle time.
+  std::string frame(15, '\0');
+  frame[10] = 6;
+  EXPECT_EQ(FetchLoad("topic", 1, 1024, 1).ErrorOf(frame), 6);
 }
 
 }  // namespace

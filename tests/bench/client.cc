@@ -212,7 +212,7 @@ class Loop {
       measured_.latency_ns.Record(static_cast<uint64_t>(MonotonicNs() - c.sent_ns.front()));
       Count(bytes);
     } else {
-      last_error_ = ProduceError(frame);
+      last_error_ = workload_.ErrorOf(frame);
       if (now_ - start_ > kLongestStartNs) Die(fmt::format("error {} in mid-course", last_error_));
     }
     c.sent_ns.pop_front();

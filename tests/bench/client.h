@@ -46,6 +46,8 @@ class Workload {
   // -1 for a transient error, such as a new topic without a leader. If the requests have no responses, the
   // engine calls this with an empty `frame` after it has sent each request.
   virtual int64_t OnAnswer(size_t connection, std::string_view frame) = 0;
+  // Returns the Kafka error code of a response for which OnAnswer() has returned -1.
+  virtual int16_t ErrorOf(std::string_view /*frame*/) const { return kNoAnswer; }
 };
 
 // The parameters of one measurement.

@@ -19,6 +19,7 @@ class ProduceLoad : public Workload {
 
   std::string& Next(size_t connection) override;
   int64_t OnAnswer(size_t connection, std::string_view frame) override;
+  int16_t ErrorOf(std::string_view frame) const override { return ProduceError(frame); }
 
  private:
   std::vector<Request> requests_;
@@ -36,6 +37,7 @@ class FetchLoad : public Workload {
 
   std::string& Next(size_t connection) override { return requests_[connection].bytes; }
   int64_t OnAnswer(size_t connection, std::string_view frame) override;
+  int16_t ErrorOf(std::string_view frame) const override { return ParseFetch(frame).error; }
 
  private:
   std::vector<Request> requests_;
