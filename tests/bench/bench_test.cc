@@ -1,10 +1,13 @@
 // Tests the parts of the load generator that could distort a measurement.
 #include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <random>
 
 #include "lib/base/crc32c.h"
 #include "lib/env/posix/test_seed.h"
+#include "tests/bench/client.h"
 #include "tests/bench/histogram.h"
 #include "tests/bench/wire.h"
 #include "tests/bench/workloads.h"
@@ -78,6 +81,14 @@ TEST(FetchLoad, ReadsTheErrorOfAFetchResponse) {
   std::string frame(15, '\0');
   frame[10] = 6;
   EXPECT_EQ(FetchLoad("topic", 1, 1024, 1).ErrorOf(frame), 6);
+}
+
+TEST(TryCall, ReturnsNothingIfTheConnectionIsClosed) {
+  int sockets[2];
+  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM, 0, sockets), 0);
+  close(sockets[1]);
+  EXPECT_FALSE(TryCall(sockets[0], "request").has_value());
+  close(sockets[0]);
 }
 
 }  // namespace

@@ -284,18 +284,24 @@ int Connect(int port) {
   return fd;
 }
 
-std::string Call(int fd, std::string_view request) {
+std::optional<std::string> TryCall(int fd, std::string_view request) {
   while (!request.empty()) {
     const ssize_t n = send(fd, request.data(), request.size(), MSG_NOSIGNAL);
-    if (n <= 0) Die("the connection broke while sending");
+    if (n <= 0) return std::nullopt;
     request.remove_prefix(static_cast<size_t>(n));
   }
   std::string size(4, '\0');
-  if (recv(fd, size.data(), 4, MSG_WAITALL) != 4) Die("the server closed the connection");
+  if (recv(fd, size.data(), 4, MSG_WAITALL) != 4) return std::nullopt;
   std::string frame(static_cast<size_t>(Reader(size).I32()), '\0');
   if (recv(fd, frame.data(), frame.size(), MSG_WAITALL) != static_cast<ssize_t>(frame.size()))
-    Die("the server closed the connection");
+    return std::nullopt;
   return frame;
+}
+
+std::string Call(int fd, std::string_view request) {
+  std::optional<std::string> frame = TryCall(fd, request);
+  if (!frame) Die("the server closed the connection");
+  return *std::move(frame);
 }
 
 Measured Drive(const Plan& plan, Workload& workload) { return Loop(plan, workload).Run(); }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,6 +35,8 @@ int Connect(int port);
 // Sends one request, blocks until the response arrives, and returns it without its size prefix. Calls Die()
 // if the connection breaks.
 std::string Call(int fd, std::string_view request);
+// Works like Call(), but returns nothing if the connection breaks.
+std::optional<std::string> TryCall(int fd, std::string_view request);
 
 // Supplies the requests of a load and interprets the responses. Connections are numbered from 0.
 class Workload {

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <map>
+#include <optional>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -172,11 +173,12 @@ int Delete(const Flags& flags) {
   return 0;
 }
 
-// Sends the request and returns whether it succeeded. Exits the program if the connection breaks.
+// Sends the request and returns whether it succeeded. A starting broker may reset the connection.
 bool Served(int fd, const std::string& topic, const std::string& request) {
-  const std::string frame = Call(fd, request);
-  if (!topic.empty()) return ProduceError(frame) == 0;
-  const MetadataAnswer answer = ParseMetadata(frame);
+  const std::optional<std::string> frame = TryCall(fd, request);
+  if (!frame) return false;
+  if (!topic.empty()) return ProduceError(*frame) == 0;
+  const MetadataAnswer answer = ParseMetadata(*frame);
   return answer.error == 0 && answer.brokers > 0;
 }
 
