@@ -136,11 +136,18 @@ ManifestDirectory::File ManifestDirectory::ReadFile(const std::string& name) con
       env_.file_system.ReadWhole(env::JoinPath(directory_, name), kMaxYamlBytes);
   if (!text.ok()) {
     file.faults.push_back({name, 1, "", std::string(Message(text.status()))});
+    file.incomplete = true;
     return file;
   }
   file.postponed = !text->ends_with('\n');
   std::vector<YamlFault> faults;
-  ParseYaml(*text, [&](YamlDocument document) { AddItem(name, std::move(document), file); }, &faults);
+  size_t documents = 0;
+  const auto add = [&](YamlDocument document) {
+    ++documents;
+    AddItem(name, std::move(document), file);
+  };
+  ParseYaml(*text, add, &faults);
+  file.incomplete = !faults.empty() || file.items.size() < documents;
   for (const YamlFault& fault : faults)
     file.faults.push_back({name, fault.line, fault.field, fault.sentence});
   file.items.shrink_to_fit();
@@ -249,11 +256,22 @@ std::set<ManifestDirectory::Key> ManifestDirectory::DescribedResources() const {
 env::Task<void> ManifestDirectory::DeleteRequested(std::vector<DeletionRequest> requests) {
   kept_is_stale_ = true;
   const std::set<Key> described = DescribedResources();
+  const bool incomplete = !directory_fault_.empty() || std::ranges::any_of(files_, [](const auto& file) {
+    return file.second.incomplete;
+  });
   for (const DeletionRequest& request : requests) {
     const std::string what = fmt::format("{} {}", request.kind->resource.kind, k8s::ToString(request.name));
     // The command has removed the document, so the user has put it back since then.
     if (described.contains({request.kind, request.name})) {
       log::Warning("manifests", "{} is not deleted, because a manifest describes it again.", what);
+      continue;
+    }
+    // A request without a uid was made while no operator ran, so the user may have restored the document.
+    if (request.uid.empty() && incomplete) {
+      log::Warning("manifests",
+                   "{} is not deleted, because a manifest that cannot be read may describe it again. Repeat "
+                   "the command to delete it.",
+                   what);
       continue;
     }
     k8s::DeleteOptions options;

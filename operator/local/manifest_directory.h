@@ -80,6 +80,7 @@ class ManifestDirectory {
     // True until the next scan if the last line is incomplete. The file may be half written, and a truncated
     // number such as a retention time is still valid.
     bool postponed = false;
+    bool incomplete = false;  // True if the file may describe resources that are missing from `items`.
   };
 
   // Reads the files that have changed. Returns true if there were any.

@@ -116,6 +116,17 @@ TEST_F(ManifestDirectoryTest, AnOutdatedDeletionRequestHasNoEffect) {
   EXPECT_EQ(Topics(), "a=1 ");
 }
 
+TEST_F(ManifestDirectoryTest, ADocumentThatIsRestoredWithAMistakeCancelsAStoredDeletion) {
+  Write("a.yaml", Topic("a", 1));
+  Synchronise();
+  for (const char* mistake : {"  config: [\n", "kind: Topik\n"}) {
+    Write("a.yaml", Topic("a", 1) + mistake);
+    RequestDeletion("a");
+    Synchronise();
+    EXPECT_EQ(Topics(), "a=1 ") << mistake;
+  }
+}
+
 TEST_F(ManifestDirectoryTest, AnIncompleteLastLineIsNotAppliedAtOnce) {
   const std::string text = Topic("a", 12);
   Write("a.yaml", text);
