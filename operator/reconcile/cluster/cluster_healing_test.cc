@@ -82,6 +82,15 @@ TEST_F(ClusterHealingTest, DamagedUntilItHasBeenReady) {
   EXPECT_FALSE(See(1).damaged);
 }
 
+TEST_F(ClusterHealingTest, OnlyTheLatestExitCodeCounts) {
+  Change(k8s::kPods, "quickstart-broker-1",
+         R"({"status":{"conditions":[{"type":"Ready","status":"False"}],"containerStatuses":[
+            {"name":"broker","started":false,"state":{"terminated":{"exitCode":3}},
+             "lastState":{"terminated":{"exitCode":4}}}]}})");
+  EXPECT_TRUE(See(1).damaged);
+  EXPECT_FALSE(See(1).disk_failed);
+}
+
 // A service mesh injects a sidecar that starts immediately, while the broker is still recovering its logs.
 TEST_F(ClusterHealingTest, IgnoresStateOfSidecar) {
   Change(k8s::kPods, "quickstart-broker-1",

@@ -124,7 +124,9 @@ PodState Read(const OwnedObject& pod) {
   for (const Json& container : ListAt(body, "status.containerStatuses")) {
     if (FindString(container, "name") != resources::kBrokerContainer) continue;  // Skip sidecars.
     state.started = state.started || FindBool(container, "started", false);
-    state.exit_code = FindInt(container, "lastState.terminated.exitCode", 0);
+    // While the container is terminated, lastState describes the exit before the latest one.
+    state.exit_code = FindInt(container, "state.terminated.exitCode",
+                              FindInt(container, "lastState.terminated.exitCode", 0));
     if (const auto began_ms = api::ParseTimeText(FindString(container, "state.running.startedAt")))
       state.began_ms = std::max(state.began_ms, *began_ms);
   }
