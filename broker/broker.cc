@@ -63,7 +63,7 @@ constexpr absl::Duration kSayInterval = absl::Seconds(10);
 env::Task<void> SayUntil(std::shared_ptr<env::StopSignal> there, std::string_view what) {
   bool over = co_await there->SleepFor(kSayAfter);
   while (!over) {
-    log::Info("broker", "waiting for {}", what);
+    log::Info("broker", "Waiting for {}.", what);
     over = co_await there->SleepFor(kSayInterval);
   }
 }
@@ -435,7 +435,8 @@ env::Task<Status> Broker::Start() {
   Parts& parts = *parts_;
   const auto ended = parts.start_ended = std::make_shared<env::OneShot<bool>>();
   Status started = co_await parts.Start();
-  if (started.ok() && parts.stopping) started = MakeStatus(StatusCode::kCancelled, "stopped while starting");
+  if (started.ok() && parts.stopping)
+    started = MakeStatus(StatusCode::kCancelled, "the broker was stopped during startup");
   ended->Set(true);
   co_return started;
 }
@@ -493,12 +494,12 @@ env::Task<void> Broker::Parts::Stop() {
   if (channel != nullptr) channel->Stop();
   if (metadata_log != nullptr) {
     Status closed = co_await metadata_log->Stop();
-    if (!closed.ok()) log::Error("broker", "the metadata log: {}", Message(closed));
+    if (!closed.ok()) log::Error("broker", "Failed to close the metadata log: {}", Message(closed));
   }
   co_await listeners.StopControllers();
   if (fetchers != nullptr) co_await fetchers->Stop();
   Status closed = co_await CloseLogs();
-  if (!closed.ok()) log::Error("broker", "the logs weren't closed cleanly: {}", Message(closed));
+  if (!closed.ok()) log::Error("broker", "Failed to close the partition logs cleanly: {}", Message(closed));
   if (metrics_source != nullptr) metrics_source->Stop();
   if (admin != nullptr) admin->Stop();
 }

@@ -10,36 +10,37 @@ constexpr std::string_view kHelp =
     R"(dohle-broker: a message broker that speaks Apache Kafka's protocol
 
   dohle-broker [SERVER.PROPERTIES] [--override KEY=VALUE]...
-      Serves. Without a file: clients on localhost:9092, metrics and health on port 9404, data in ./dohle-data.
-      The keys are those of Apache Kafka, and metrics.port, metrics.host, dohle.* of our own.
+      Runs the broker. By default, it serves clients on localhost:9092, serves metrics and health probes on
+      port 9404, and stores its data in ./dohle-data.
+      It accepts Apache Kafka's configuration keys, as well as metrics.port, metrics.host and dohle.*.
       As in the apache/kafka image, an environment variable such as KAFKA_NUM_PARTITIONS overrides the key
       num.partitions of the file, and CLUSTER_ID formats empty log directories. --override takes precedence.
 
   dohle-broker storage format -t CLUSTER_ID [-c SERVER.PROPERTIES] [--override KEY=VALUE]...
-      Formats the log directories. A standalone node that finds them unformatted does so by itself.
-      Who votes, if controller.quorum.voters doesn't say it (a standalone node needs none of these):
-        --standalone                  this node is the first voter of the metadata quorum
-        --initial-controllers LIST    the voters are these, as ID@HOST:PORT:DIRECTORY_ID, separated by commas
-        --no-initial-controllers      the voters are elsewhere
-      Further:
-        --ignore-formatted            leave formatted directories as they are
-        --release-version VERSION     metadata.version to begin with, as 4.3 or 4.3-IV0
-        --feature NAME=LEVEL          level of a feature to begin with; may be repeated
+      Formats the log directories. A standalone node formats them automatically when it first starts.
+      If controller.quorum.voters is not set, choose the initial voters (a standalone node needs no option):
+        --standalone                  Make this node the only initial voter of the metadata quorum.
+        --initial-controllers LIST    Use these voters, a comma-separated list of ID@HOST:PORT:DIRECTORY_ID.
+        --no-initial-controllers      Join a quorum whose initial voters are other nodes.
+      Other options:
+        --ignore-formatted            Skip directories that are already formatted.
+        --release-version VERSION     Set the initial metadata.version, such as 4.3 or 4.3-IV0.
+        --feature NAME=LEVEL          Set the initial level of a feature. This option can be repeated.
 
   dohle-broker storage info [-c SERVER.PROPERTIES]
-      Says how the log directories are formatted.
+      Prints how the log directories are formatted.
 
   dohle-broker storage random-uuid
       Prints a new random id, which can be used as a cluster id or a directory id.
 
   dohle-broker await-file FILE
-      Ends once there is something in the file. For a container that must not start before it is known where.
+      Waits until FILE exists and is not empty. Use it in an init container to delay the start of a broker.
 
   dohle-broker --help | --version
 )";
 
 Status Usage(std::string message) {
-  return Status(StatusCode::kInvalidArgument, message + " (dohle-broker --help says what can be given)");
+  return Status(StatusCode::kInvalidArgument, message + ". Run dohle-broker --help for usage.");
 }
 
 // Iterates over the arguments. An option may have the form "--name value" or "--name=value".
@@ -57,7 +58,7 @@ class Arguments {
   StatusOr<std::optional<std::string>> Value(std::string_view argument, std::string_view name,
                                              std::string_view short_name = "") {
     if (argument == name || (!short_name.empty() && argument == short_name)) {
-      if (empty()) return Usage(fmt::format("{} wants a value", argument));
+      if (empty()) return Usage(fmt::format("{} requires a value", argument));
       return std::optional<std::string>(Take());
     }
     if (argument.starts_with(name) && argument.size() > name.size() && argument[name.size()] == '=') {
@@ -73,7 +74,7 @@ class Arguments {
 StatusOr<std::pair<std::string, std::string>> KeyAndValue(std::string_view option, const std::string& text) {
   const size_t equals = text.find('=');
   if (equals == std::string::npos || equals == 0) {
-    return Usage(fmt::format("{} {}: it wants NAME=VALUE", option, text));
+    return Usage(fmt::format("{} {}: expected NAME=VALUE", option, text));
   }
   return std::pair(text.substr(0, equals), text.substr(equals + 1));
 }
@@ -84,14 +85,14 @@ Status AddFeature(const std::string& text, CommandLine* line) {
   const char* end = feature.second.data() + feature.second.size();
   const auto [stop, error] = std::from_chars(feature.second.data(), end, level);
   if (error != std::errc() || stop != end || level < 0) {
-    return Usage(fmt::format("--feature {}: the level wants to be a number from 0", text));
+    return Usage(fmt::format("--feature {}: the level must be a non-negative integer", text));
   }
   line->features[feature.first] = level;
   return OkStatus();
 }
 
 Status ParseStorage(Arguments& arguments, CommandLine* line) {
-  if (arguments.empty()) return Usage("storage needs a command: format, info or random-uuid");
+  if (arguments.empty()) return Usage("storage requires a subcommand: format, info or random-uuid");
   const std::string_view command = arguments.Take();
   if (command == "random-uuid") {
     if (!arguments.empty()) return Usage("storage random-uuid takes no arguments");
@@ -99,7 +100,7 @@ Status ParseStorage(Arguments& arguments, CommandLine* line) {
     return OkStatus();
   }
   if (command != "format" && command != "info")
-    return Usage(fmt::format("storage has no command {}", command));
+    return Usage(fmt::format("unknown storage subcommand {}", command));
   const bool format = command == "format";
   line->command = format ? CommandLine::Command::kStorageFormat : CommandLine::Command::kStorageInfo;
   while (!arguments.empty()) {
@@ -130,10 +131,10 @@ Status ParseStorage(Arguments& arguments, CommandLine* line) {
     } else if (format && (argument == "--no-initial-controllers" || argument == "-N")) {
       line->no_initial_controllers = true;
     } else {
-      return Usage(fmt::format("storage {} knows no {}", command, argument));
+      return Usage(fmt::format("storage {} does not accept the argument {}", command, argument));
     }
   }
-  if (format && line->cluster_id.empty()) return Usage("storage format wants -t CLUSTER_ID");
+  if (format && line->cluster_id.empty()) return Usage("storage format requires -t CLUSTER_ID");
   const int voters = (line->standalone ? 1 : 0) + (line->no_initial_controllers ? 1 : 0) +
                      (line->initial_controllers.empty() ? 0 : 1);
   if (voters > 1) {
@@ -161,10 +162,11 @@ StatusOr<CommandLine> ParseCommandLine(std::span<const char* const> arguments_li
       return line;
     }
     if (first && argument == "await-file") {
-      if (arguments.empty()) return Usage("await-file wants a file");
+      if (arguments.empty()) return Usage("await-file requires a file name");
       line.command = CommandLine::Command::kAwaitFile;
       line.awaited_file = arguments.Take();
-      if (!arguments.empty()) return Usage(fmt::format("await-file knows no {}", arguments.Take()));
+      if (!arguments.empty())
+        return Usage(fmt::format("await-file does not accept the argument {}", arguments.Take()));
       return line;
     }
     if (first && argument == "storage") {
@@ -177,9 +179,10 @@ StatusOr<CommandLine> ParseCommandLine(std::span<const char* const> arguments_li
       DOHLE_ASSIGN_OR_RETURN(auto pair, KeyAndValue("--override", *override_text));
       line.overrides.push_back(std::move(pair));
     } else if (argument.starts_with("-")) {
-      return Usage(fmt::format("there is no option {}", argument));
+      return Usage(fmt::format("unknown option {}", argument));
     } else if (line.properties_file) {
-      return Usage(fmt::format("one properties file at most: {} and {}", *line.properties_file, argument));
+      return Usage(fmt::format("only one properties file can be given, but found {} and {}",
+                               *line.properties_file, argument));
     } else {
       line.properties_file = std::string(argument);
     }

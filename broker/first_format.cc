@@ -72,8 +72,9 @@ StatusOr<raft::VoterSet> FirstVoters(const server::LoadedConfig& loaded) {
   if (given.empty()) return voters;
   const server::BrokerConfig& config = loaded.config;
   if (!config.quorum.voters.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "dohle.initial.controllers and controller.quorum.voters exclude each other");
+    return MakeStatus(
+        StatusCode::kInvalidArgument,
+        "dohle.initial.controllers and controller.quorum.voters cannot both be set. Remove one of them.");
   }
   const auto& names = config.listeners.controller_listener_names;
   DOHLE_ASSIGN_OR_RETURN(voters.voters,
@@ -87,7 +88,7 @@ StatusOr<int16_t> FirstMetadataVersion(const server::LoadedConfig& loaded) {
   if (release.empty()) return metadata::kLatestMetadataVersion;
   const std::optional<int16_t> level = metadata::MetadataVersionByName(release);
   if (!level) {
-    return MakeStatus(StatusCode::kInvalidArgument, "dohle.release.version: there is no metadata.version {}",
+    return MakeStatus(StatusCode::kInvalidArgument, "dohle.release.version: unknown metadata.version {}",
                       release);
   }
   return *level;
@@ -103,11 +104,10 @@ Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, c
   const bool all = found.unformatted.size() == found.all.size();
   if (all ? given_id.empty() && !IsQuorumOfOne(config, host_name)
           : given_id.empty() || !MayBeAdded(found, config)) {
-    return MakeStatus(
-        StatusCode::kFailedPrecondition,
-        "{} of {} log directories aren't formatted; run dohle-broker storage format -t CLUSTER_ID with "
-        "the same configuration",
-        found.unformatted.size(), found.all.size());
+    return MakeStatus(StatusCode::kFailedPrecondition,
+                      "{} of {} log directories are not formatted. Run dohle-broker storage format -t "
+                      "CLUSTER_ID with the same configuration.",
+                      found.unformatted.size(), found.all.size());
   }
   metadata::FormatOptions options;
   options.cluster_id = given_id.empty() ? ToString(env.random.NextUuid()) : given_id;
@@ -127,7 +127,7 @@ Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, c
   }
   auto formatted = metadata::FormatStorage(env.file_system, env.random, env.clock, options);
   if (!formatted.ok()) return formatted.status();
-  log::Info("broker", "formatted {} for the cluster {}", absl::StrJoin(found.unformatted, ", "),
+  log::Info("broker", "Formatted {} for the cluster {}.", absl::StrJoin(found.unformatted, ", "),
             options.cluster_id);
   return OkStatus();
 }

@@ -115,19 +115,18 @@ TEST_F(FirstFormatTest, WritesVoterSetOnlyOnInitialControllers) {
 
 TEST_F(FirstFormatTest, InitialControllersAreChecked) {
   EXPECT_EQ(FormatOne(0, "/a", "0@a:9093"),
-            "initial controllers: 0@a:9093 hasn't the form ID@HOST:PORT:DIRECTORY_ID");
+            "initial controllers: 0@a:9093 does not have the form ID@HOST:PORT:DIRECTORY_ID");
   const std::string one = std::string("0@a:9093:") + kDirectory;
-  EXPECT_EQ(FormatOne(0, "/a", one + "," + one), "initial controllers: node id 0 comes twice");
+  EXPECT_EQ(FormatOne(0, "/a", one + "," + one), "initial controllers: node id 0 is listed more than once");
   EXPECT_EQ(FormatOne(0, "/a", one, "controller.quorum.voters", "0@a:9093"),
-            "dohle.initial.controllers and controller.quorum.voters exclude each other");
+            "dohle.initial.controllers and controller.quorum.voters cannot both be set. Remove one of them.");
   EXPECT_EQ(IdOf("/a"), "");
 }
 
 TEST_F(FirstFormatTest, AClusterMayBeginAtAnOlderRelease) {
   constexpr char kKey[] = "dohle.release.version";
   const std::string initial = std::string("0@a:9093:") + kDirectory;
-  EXPECT_EQ(FormatOne(0, "/a", initial, kKey, "0.9"),
-            "dohle.release.version: there is no metadata.version 0.9");
+  EXPECT_EQ(FormatOne(0, "/a", initial, kKey, "0.9"), "dohle.release.version: unknown metadata.version 0.9");
   EXPECT_EQ(IdOf("/a"), "");
   const auto first_records = [&](const std::string& directory, const std::string& release) {
     FormatOne(0, directory, initial, kKey, release);

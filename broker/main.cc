@@ -68,11 +68,11 @@ env::Task<void> StartOrEnd(Broker* broker, env::PosixEnv* posix, Status* outcome
     co_return;
   }
   for (const std::string& listener : broker->ListenerTexts())
-    log::Info("broker", "listening on {}", listener);
+    log::Info("broker", "This node is listening on {}", listener);
   if (const std::string metrics = broker->MetricsText(); !metrics.empty()) {
-    log::Info("broker", "metrics and health on {}", metrics);
+    log::Info("broker", "Serving metrics and health on {}", metrics);
   }
-  log::Info("broker", "dohle-broker {} serves after {} ms", kVersion,
+  log::Info("broker", "Started dohle-broker {} in {} ms.", kVersion,
             posix->env().clock.WallTimeMs() - began_ms);
 }
 
@@ -100,7 +100,7 @@ int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
   const std::vector<std::string> log_dirs = StorageDirectories(config.config);
   Status failure;  // It is only read after all other threads have stopped.
   Broker broker(posix.env(), std::move(config), env::LocalHostName(), [&](const Status& status) {
-    failure = MakeStatus(status.code(), "this node can't go on, as its metadata log has failed: {}",
+    failure = MakeStatus(status.code(), "This node must stop, because its metadata log has failed: {}",
                          Message(status));
     if (env::IsDeviceFailure(status)) failure = env::MarkDeviceFailure(std::move(failure));
     posix.RequestTermination();
@@ -108,7 +108,7 @@ int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
   Status started;
   env::Spawn(*posix.env().executors.front(), StartOrEnd(&broker, &posix, &started));
   posix.WaitForTermination();
-  log::Info("broker", "stopping");
+  log::Info("broker", "Shutting down.");
   broker.Stop();
   posix.Stop();
   if (failure.ok() && !absl::IsCancelled(started)) failure = started;
@@ -122,7 +122,7 @@ int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
     }
     return kDiskFailure;
   }
-  log::Info("broker", "stopped");
+  log::Info("broker", "Shutdown is complete.");
   return 0;
 }
 

@@ -50,8 +50,8 @@ Status RunStorageFormat(env::Env& env, const CommandLine& line, const server::Br
   if (line.release_version) {
     const auto level = metadata::MetadataVersionByName(*line.release_version);
     if (!level) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "--release-version {}: there is no such metadata.version", *line.release_version);
+      return MakeStatus(StatusCode::kInvalidArgument, "--release-version {}: unknown metadata.version",
+                        *line.release_version);
     }
     options.metadata_version = *level;
   }
@@ -66,7 +66,7 @@ Status RunStorageInfo(env::Env& env, const server::BrokerConfig& config) {
   for (const std::string& text : info.lines) std::printf("%s\n", text.c_str());
   if (info.problems.empty()) return OkStatus();
   for (const std::string& problem : info.problems) std::printf("%s\n", problem.c_str());
-  return MakeStatus(StatusCode::kFailedPrecondition, "the log directories aren't ready");
+  return MakeStatus(StatusCode::kFailedPrecondition, "the log directories are not ready for use");
 }
 
 }  // namespace dohle

@@ -31,11 +31,10 @@ StatusOr<std::unique_ptr<AdminEndpoint>> AdminEndpoint::Listen(env::Env& env, co
   routes.push_back({"/version", [line = std::move(version) + "\n"] { return Say(line); }});
   auto http = http::HttpServer::Listen(env, endpoint, std::move(routes), limits);
   if (!http.ok()) {
-    return MakeStatus(
-        http.status().code(),
-        "metrics and health can't be served on {}: {}; where several brokers share a machine each needs a "
-        "metrics.port of its own (-1: none)",
-        ToString(endpoint), Message(http.status()));
+    return MakeStatus(http.status().code(),
+                      "Cannot serve metrics and health probes on {}: {}. If several brokers share a machine, "
+                      "give each a different metrics.port, or set it to -1 to disable the endpoint.",
+                      ToString(endpoint), Message(http.status()));
   }
   made->http_ = std::move(*http);
   return made;
@@ -58,11 +57,12 @@ std::string AdminEndpoint::metrics_url() const {
 }
 
 env::Task<http::HttpResponse> AdminEndpoint::Readiness() {
-  co_return ready_ ? Text(200, "ready\n") : Text(503, "the broker doesn't serve: it starts or stops\n");
+  co_return ready_ ? Text(200, "ready\n")
+                   : Text(503, "The broker is not ready, because it is starting or stopping.\n");
 }
 
 env::Task<http::HttpResponse> AdminEndpoint::Metrics() {
-  if (!ready_) co_return Text(503, "the broker doesn't serve: it starts or stops\n");
+  if (!ready_) co_return Text(503, "The broker is not ready, because it is starting or stopping.\n");
   http::HttpResponse response;
   response.content_type = http::kMetricsContentType;
   response.body = co_await scraper_.load()->Scrape();

@@ -88,7 +88,7 @@ env::Task<StringMap<kafka::ErrorCode>> CreateTopicsAutomatically(Services& servi
     if (error == kafka::ErrorCode::kNone || error == kafka::ErrorCode::kTopicAlreadyExists) continue;
     // One line is enough, because the topics of a request usually fail for the same reason.
     if (failed.empty()) {
-      log::LimitedWarning("server", "topic {} can't be created automatically: {} {}", result.name.view(),
+      log::LimitedWarning("server", "Failed to create topic {} automatically: {} {}", result.name.view(),
                           kafka::Name(error),
                           result.error_message ? result.error_message->view() : std::string_view());
     }

@@ -257,13 +257,14 @@ TEST_F(BrokerMetricsSourceTest, ReportsLagInRecordsAndSeconds) {
   Commit(0, 2);
   offsets = Offsets();
   EXPECT_EQ(offsets[0].records, 1);
-  EXPECT_NEAR(offsets[0].seconds.value_or(-1), 20, 10) << "not the place that was known before";
+  EXPECT_NEAR(offsets[0].seconds.value_or(-1), 20, 10)
+      << "The lag must not be based on the previous position.";
   Commit(0, 3);
   offsets = Offsets();
   EXPECT_EQ(offsets[0].records, 0);
   EXPECT_EQ(offsets[0].seconds, 0.0);
   Commit(0, 9);
-  EXPECT_EQ(Offsets()[0].records, 0) << "never below nothing";
+  EXPECT_EQ(Offsets()[0].records, 0) << "The lag must not be negative.";
 }
 
 TEST_F(BrokerMetricsSourceTest, ReportsControllerQuorumAndServerMetrics) {

@@ -423,7 +423,7 @@ env::Task<Status> ClientConnection::WriteBatch(const Answers& answers) {
       if (memory_.must_not_keep_memory()) CloseForMemory();
       if (!info_.closed) co_await env::Writable{stream_.get()};
     } else {
-      co_return MakeStatus(StatusCode::kUnavailable, "{} is gone", info_.client_host);
+      co_return MakeStatus(StatusCode::kUnavailable, "the connection to {} was closed", info_.client_host);
     }
   }
   memory_.EndWait(Wait::kOutput);

@@ -31,10 +31,12 @@ class ConnectionRateTest : public testing::Test {
 };
 
 TEST_F(ConnectionRateTest, EnforcesAverageRate) {
-  EXPECT_EQ(ServedWithin(absl::ZeroDuration(), 20), 200) << "those of the ten windows before";
+  EXPECT_EQ(ServedWithin(absl::ZeroDuration(), 20), 200)
+      << "The allowance of the previous ten windows is available.";
   EXPECT_EQ(ServedWithin(absl::Seconds(100), 20), 2000);
   now_ = now_ + absl::Hours(1);
-  EXPECT_EQ(ServedWithin(absl::ZeroDuration(), 20), 201) << "no more is saved up; and the one that waited";
+  EXPECT_EQ(ServedWithin(absl::ZeroDuration(), 20), 201)
+      << "The allowance is capped, and one connection was waiting.";
 }
 
 TEST_F(ConnectionRateTest, NewRateAppliesToNextConnection) {

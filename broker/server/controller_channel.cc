@@ -38,7 +38,9 @@ constexpr absl::Duration kFirstPause = absl::Milliseconds(20);
 constexpr absl::Duration kLongestPause = absl::Seconds(1);
 constexpr int16_t kApiVersionsVersion = 3;
 
-Status Silent() { return MakeStatus(StatusCode::kDeadlineExceeded, "the active controller doesn't answer"); }
+Status Silent() {
+  return MakeStatus(StatusCode::kDeadlineExceeded, "the active controller did not respond in time");
+}
 
 Status NoLeader() { return MakeStatus(StatusCode::kUnavailable, "no active controller is known"); }
 
@@ -198,7 +200,8 @@ env::Task<void> ControllerChannel::Exchange(AnyRequest request, absl::Duration l
       served == (*link)->versions.end() ? kafka::VersionRange() : served->second;
   const int16_t version = std::min(theirs.max, request.versions().max);
   if (version < std::max(theirs.min, request.versions().min)) {
-    done->Set(MakeStatus(StatusCode::kUnimplemented, "the active controller serves no {} that we know",
+    done->Set(MakeStatus(StatusCode::kUnimplemented,
+                         "the active controller does not support any version of {} that this node supports",
                          kafka::ApiName(request.key())));
     co_return;
   }

@@ -144,7 +144,7 @@ TEST_F(ControllerChannelTest, TimesOutWhenControllerDoesNotRespond) {
   result.reset();
   Start(&result);
   ASSERT_TRUE(world_.RunUntil([&] { return result.has_value(); }, absl::Seconds(1)));
-  EXPECT_TRUE(result->ok()) << "the connection is still good: " << result->status();
+  EXPECT_TRUE(result->ok()) << "The connection should still be usable: " << result->status();
   EXPECT_EQ(controllers_[0]->connections, 1);
 }
 

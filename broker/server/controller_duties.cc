@@ -33,7 +33,7 @@ env::Task<void> ControllerDuties::OnLeaderChange(metadata::QuorumLeader leader) 
   const auto term = resigned_ = std::make_shared<env::StopSignal>();
   activated_ = co_await controller_.Activate(leader.epoch, std::exchange(former_leader_, kNoNode));
   if (!activated_.ok()) {
-    log::Error("server", "this controller can't become active: {}", Message(activated_));
+    log::Error("server", "This controller cannot become the active controller: {}", Message(activated_));
     co_return;
   }
   failures_.LookAtAll();
@@ -68,7 +68,7 @@ env::Task<void> ControllerDuties::RegisterElsewhere() {
     const auto answer = co_await channel_.Call<kafka::ControllerRegistrationResponse>(*request, kPatience);
     const int16_t error = answer.ok() ? answer->message.error_code : int16_t{0};
     if (error != 0) {
-      log::Warning("server", "this controller isn't registered: {}",
+      log::Warning("server", "Failed to register this controller with the active controller: {}",
                    kafka::Name(static_cast<kafka::ErrorCode>(error)));
     }
     // The loop ends when the registration has been replicated to this node's metadata.

@@ -57,7 +57,7 @@ TEST_F(DepartedBrokersTest, ListsFencedBrokerUntilLingerExpires) {
   EXPECT_TRUE(departed_.JustLeft(kBroker));
   clock_.Advance(absl::Milliseconds(8999));
   Publish(With(true));
-  EXPECT_TRUE(departed_.JustLeft(kBroker)) << "another change of it begins no new time";
+  EXPECT_TRUE(departed_.JustLeft(kBroker)) << "Another change to the broker does not restart the period.";
   clock_.Advance(absl::Milliseconds(1));
   EXPECT_FALSE(departed_.JustLeft(kBroker));
 }

@@ -70,8 +70,8 @@ env::Task<std::optional<kafka::EncodedMessage>> Dispatcher::Dispatch(RequestCont
   const ServedApi* found = frame.size() < kApiKeyAndVersionBytes ? nullptr : Find(key);
   if (found == nullptr) {
     log::LimitedWarning("server",
-                        "Closing the connection from {}. It asked for API {} version {}, which this listener "
-                        "does not serve.",
+                        "Closing the connection from {}. It requested API {} version {}, which this listener "
+                        "does not support.",
                         context.connection.client_host, key, version);
     context.CloseConnection(CloseReason::kInvalidRequest);
     co_return std::nullopt;
@@ -86,8 +86,8 @@ env::Task<std::optional<kafka::EncodedMessage>> Dispatcher::Dispatch(RequestCont
       co_return UnsupportedApiVersions(context, api);
     }
     log::LimitedWarning("server",
-                        "Closing the connection from {}. It asked for {} version {}, but only versions {} to "
-                        "{} are served.",
+                        "Closing the connection from {}. It requested {} version {}, but only versions {} to "
+                        "{} are supported.",
                         context.connection.client_host, kafka::ApiName(api.key), version, api.versions.min,
                         api.versions.max);
     context.CloseConnection(CloseReason::kInvalidRequest);

@@ -88,9 +88,11 @@ env::Task<void> FailureDetector::Look(NodeId broker) {
     auto connection =
         co_await env_.transport.Connect(*env_.executors.front(), std::move(endpoint), kConnectTimeout);
     if (env::IsRefused(connection.status())) {
-      log::Warning("server", "broker {} is gone: {}", broker.value(), Message(connection.status()));
+      log::Warning("server", "Fencing broker {}, because it is no longer running: {}", broker.value(),
+                   Message(connection.status()));
       Status fenced = co_await controller_.FenceBroker(broker, registration->epoch);
-      if (!fenced.ok()) log::Warning("server", "broker {} isn't fenced: {}", broker.value(), Message(fenced));
+      if (!fenced.ok())
+        log::Warning("server", "Failed to fence broker {}: {}", broker.value(), Message(fenced));
       co_return;
     }
     if (!connection.ok()) co_return;

@@ -116,7 +116,8 @@ TEST(FetchSessionTest, IsReplacedBySameFetcherOrNewBrokerEpoch) {
   EXPECT_FALSE(session.ReplacedBy({NodeId(2), BrokerEpoch(7), "broker-2-fetcher-1"}));
   EXPECT_TRUE(session.ReplacedBy({NodeId(2), BrokerEpoch(8), "broker-2-fetcher-1"}));
   EXPECT_FALSE(session.ReplacedBy({NodeId(3), BrokerEpoch(8), "broker-3-fetcher-0"}));
-  EXPECT_FALSE(FetchSession(1, true).ReplacedBy({NodeId(2), BrokerEpoch(7), ""})) << "a consumer's";
+  EXPECT_FALSE(FetchSession(1, true).ReplacedBy({NodeId(2), BrokerEpoch(7), ""}))
+      << "The session belongs to a consumer.";
 }
 
 TEST(FetchSessionTest, EpochStartsAtOneAndAdvances) {
@@ -141,7 +142,7 @@ TEST(FetchSessionCacheTest, FullCacheEvictsForFollowersAndEvictsExpiredSessions)
   world.RunFor(absl::Seconds(59));
   EXPECT_FALSE(is_made({}));
   world.RunFor(absl::Seconds(1));
-  EXPECT_TRUE(is_made({})) << "in place of the first";
+  EXPECT_TRUE(is_made({})) << "The new session replaces the first one.";
   EXPECT_FALSE(is_made({}));
   EXPECT_TRUE(is_made({NodeId(2), BrokerEpoch(1), "fetcher"}));
 }

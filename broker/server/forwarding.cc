@@ -77,8 +77,10 @@ env::Task<Forwarded> Forward(RequestContext& context, bool* overloaded) {
     writer.Raw(*answer);
     result.answer = writer.Finish();
   } else if (answer.status().code() == StatusCode::kInternal) {
-    log::LimitedWarning("server", "closing the connection of {}: {}", context.connection.client_host,
-                        Message(answer.status()));
+    log::LimitedWarning(
+        "server",
+        "Closing the connection from {}. Its request could not be forwarded to the active controller: {}",
+        context.connection.client_host, Message(answer.status()));
     context.CloseConnection();
   } else {
     result.serve_here = true;

@@ -17,7 +17,7 @@ namespace dohle::server {
 namespace {
 
 Status NoLongerHere() {
-  return MakeStatus(StatusCode::kFailedPrecondition, "the partition of {} isn't led here",
+  return MakeStatus(StatusCode::kFailedPrecondition, "this broker is not the leader of the partition of {}",
                     kConsumerOffsetsTopic);
 }
 
@@ -27,7 +27,7 @@ env::Task<StatusOr<Offset>> GroupPartitionLog::Append(PartitionIndex index, std:
   const auto partition = partitions_.Find(kConsumerOffsetsTopic, index);
   if (partition == nullptr) co_return NoLongerHere();
   if (batch.size() > static_cast<size_t>(partition->config()->max_message_bytes)) {
-    co_return MakeStatus(StatusCode::kResourceExhausted, "{} bytes are more than max.message.bytes",
+    co_return MakeStatus(StatusCode::kResourceExhausted, "the batch of {} bytes exceeds max.message.bytes",
                          batch.size());
   }
   replica::AppendOptions options;

@@ -76,7 +76,7 @@ Status KafkaServer::Start() {
     if (!listening.ok()) {
       for (auto& other : listeners_) other->Stop();
       listeners_.clear();
-      return MakeStatus(listening.status().code(), "listener {} can't listen on {}: {}", listener.name,
+      return MakeStatus(listening.status().code(), "Failed to start listener {} on {}: {}", listener.name,
                         ToString(listener.endpoint), Message(listening.status()));
     }
     listeners_.push_back(std::move(*listening));
@@ -254,11 +254,13 @@ void KafkaServer::WarnOfWaiting(Shard& shard, env::MonotonicTime now) {
                                     [&](const Newcomer& newcomer) { return newcomer.turn > now; });
   if (too_fast) {
     log::Warning("server",
-                 "clients connect faster than max.connection.creation.rate allows: they wait for their turn");
+                 "New connections are being delayed, because clients connect faster than "
+                 "max.connection.creation.rate allows.");
   } else {
-    log::Warning("server",
-                 "{} connections are open, as many as max.connections allows: who connects now waits",
-                 quotas_.all());
+    log::Warning(
+        "server",
+        "New connections must wait, because {} connections are open and max.connections has been reached.",
+        quotas_.all());
   }
 }
 

@@ -182,7 +182,7 @@ TEST_F(KafkaServerTest, ConnectionWaitsAtMaxConnections) {
   EXPECT_FALSE(third.ended);
   first.stream->Close();
   world_.RunFor(absl::Seconds(1));
-  EXPECT_GT(third.received, 0u) << "it had asked already";
+  EXPECT_GT(third.received, 0u) << "The client had already sent its request.";
   // The limit can change at run time.
   Client& fourth = Connect(one_);
   EXPECT_FALSE(IsServed(fourth));
@@ -191,7 +191,7 @@ TEST_F(KafkaServerTest, ConnectionWaitsAtMaxConnections) {
   limits_.all = 1;
   world_.RunFor(absl::Minutes(2));
   EXPECT_EQ(server_->connection_count(), 1);
-  EXPECT_TRUE(second.ended && third.ended) << "the least recently used go";
+  EXPECT_TRUE(second.ended && third.ended) << "The least recently used connections are closed.";
   EXPECT_TRUE(IsServed(fourth));
 }
 
@@ -212,10 +212,10 @@ TEST_F(KafkaServerTest, ThrottlesConnectionCreationRate) {
   Start({});
   ConnectAndAsk(20, kClientPort);
   world_.RunFor(absl::Milliseconds(200));
-  EXPECT_EQ(Served(), 4) << "those of two windows";
+  EXPECT_EQ(Served(), 4) << "The allowance of two windows is available.";
   ConnectAndAsk(10, kBrokerPort);
   world_.RunFor(absl::Milliseconds(50));
-  EXPECT_EQ(Served(), 14) << "the broker's rate isn't for other brokers";
+  EXPECT_EQ(Served(), 14) << "The broker-wide rate does not apply to other brokers.";
   world_.RunFor(absl::Seconds(2));
   EXPECT_EQ(Served(), 18);
   limits_.creation_rate = 1000;
@@ -232,7 +232,7 @@ TEST_F(KafkaServerTest, DropsThrottledConnectionsAfterLongWait) {
   EXPECT_LT(Served(), 15);
   ConnectAndAsk(1, kClientPort);
   world_.RunFor(absl::Seconds(3));
-  EXPECT_GT(clients_.back().received, 0) << "behind 85 others it would have waited for a minute";
+  EXPECT_GT(clients_.back().received, 0) << "It must not wait a minute behind 85 other connections.";
 }
 
 TEST_F(KafkaServerTest, EnforcesPerListenerCreationRate) {
@@ -254,7 +254,7 @@ TEST_F(KafkaServerTest, EnforcesMaxConnectionsPerIp) {
   Client& first = Connect(one_);
   EXPECT_TRUE(IsServed(first));
   EXPECT_FALSE(IsServed(Connect(one_)));
-  EXPECT_TRUE(clients_.back().ended) << "refused, not kept waiting";
+  EXPECT_TRUE(clients_.back().ended) << "The connection is refused instead of being queued.";
   EXPECT_TRUE(IsServed(Connect(two_)));
   EXPECT_TRUE(IsServed(Connect(two_, kBrokerPort)));
   EXPECT_FALSE(IsServed(Connect(two_)));
@@ -277,7 +277,7 @@ TEST_F(KafkaServerTest, InterBrokerConnectionEvictsClient) {
   EXPECT_TRUE(idle.ended);
   EXPECT_EQ(server_->connection_count(), 3);
   for (Client* client : {&busy, &broker, &newcomer}) EXPECT_TRUE(IsServed(*client));
-  EXPECT_FALSE(IsServed(Connect(one_))) << "clients don't come instead of each other";
+  EXPECT_FALSE(IsServed(Connect(one_))) << "A new client does not evict another client.";
 }
 
 TEST_F(KafkaServerTest, ARequestThatTricklesIsClosed) {

@@ -74,8 +74,7 @@ void ChangeLoggers(std::span<const ConfigChange> changes) {
     const NamedLevel* level = FindLevel(change.value.value_or(""));
     if (level == nullptr) continue;
     log::SetLevel(level->level);
-    log::LimitedWarning("server", "the log level is {} from now on, by a request of an administrator",
-                        level->name);
+    log::LimitedWarning("server", "An administrator changed the log level to {}.", level->name);
   }
 }
 

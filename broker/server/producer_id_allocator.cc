@@ -22,7 +22,7 @@ env::Task<Status> ProducerIdAllocator::FetchBlock() {
   if (!answer.ok()) co_return answer.status();
   const kafka::AllocateProducerIdsResponse& block = answer->message;
   if (block.error_code != 0) {
-    co_return MakeStatus(StatusCode::kUnavailable, "the controller gave no producer ids: {}",
+    co_return MakeStatus(StatusCode::kUnavailable, "the controller did not allocate producer ids: {}",
                          kafka::Name(static_cast<kafka::ErrorCode>(block.error_code)));
   }
   env::LaneGuard in_lane = co_await lane_.Enter();

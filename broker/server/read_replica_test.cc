@@ -33,8 +33,9 @@ TEST_F(ReadReplicaTest, ChoosesHighestLogEndOffsetInRack) {
                                                       {NodeId(4), Offset(9), 0}};
   EXPECT_EQ(Choose("b", replicas), NodeId(3));
   EXPECT_EQ(Choose("a", replicas), NodeId(1));
-  EXPECT_EQ(Choose("c", replicas), NodeId(1)) << "nobody there: the leader";
-  EXPECT_EQ(ChooseReadReplica(cluster_, "b", "SSL", replicas), NodeId(1)) << "not to be reached";
+  EXPECT_EQ(Choose("c", replicas), NodeId(1)) << "The leader is chosen if the rack has no replica.";
+  EXPECT_EQ(ChooseReadReplica(cluster_, "b", "SSL", replicas), NodeId(1))
+      << "The replica is not reachable through this listener.";
   EXPECT_EQ(Choose("b", {}), kNoNode);
 }
 

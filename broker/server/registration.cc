@@ -160,11 +160,13 @@ env::Task<Status> Registration::Register() {
     if (!problem.ok() && !wait) co_return problem;
     if (env_.clock.Now() >= say) {
       say = env_.clock.Now() + kSayInterval;
-      if (!problem.ok()) log::Warning("server", "waiting to be registered: {}", Message(problem));
+      if (!problem.ok())
+        log::Warning("server", "This broker is still waiting to register with the controller: {}",
+                     Message(problem));
     }
     co_await controller_.WaitForChange(pause);
   }
-  co_return MakeStatus(StatusCode::kCancelled, "stopped while registering");
+  co_return MakeStatus(StatusCode::kCancelled, "the broker was stopped during registration");
 }
 
 void Registration::StartHeartbeats() {
@@ -190,8 +192,8 @@ env::Task<absl::Duration> Registration::BeatOrRegister() {
   if (stopped_) co_return absl::ZeroDuration();
   const StatusOr<Heard> heard = co_await Beat(/*want_shut_down=*/false, options_.heartbeat_interval);
   if (heard.ok()) {
-    if (heard->fenced && !fenced_) log::Warning("server", "this broker is fenced by the controller");
-    if (!heard->fenced && fenced_) log::Info("server", "this broker is unfenced again");
+    if (heard->fenced && !fenced_) log::Warning("server", "The controller has fenced this broker.");
+    if (!heard->fenced && fenced_) log::Info("server", "The controller has unfenced this broker.");
     fenced_ = heard->fenced;
     if (!stopped_ && LacksDirectories()) co_await RegisterAgain();
     // More metadata was applied during the heartbeat, and a broker in controlled shutdown is waiting for this
@@ -249,9 +251,11 @@ env::Task<void> Registration::AssignDirectories(absl::Duration patience) {
   const auto answer =
       co_await controller_.Call<kafka::AssignReplicasToDirsResponse>(request, patience, patience);
   if (!answer.ok()) {
-    log::Warning("server", "directories aren't assigned: {}", Message(answer.status()));
+    log::Warning("server", "Failed to report the log directories of replicas to the controller: {}",
+                 Message(answer.status()));
   } else if (answer->message.error_code != 0) {
-    log::Warning("server", "{}", Message(Refused("assignment of directories", answer->message.error_code)));
+    log::Warning("server", "Failed to report the log directories of replicas: {}",
+                 Message(Refused("assignment of directories", answer->message.error_code)));
   }
 }
 
@@ -265,13 +269,16 @@ env::Task<void> Registration::Leave() {
   while (env_.clock.Now() < give_up) {
     const StatusOr<Heard> heard = co_await Beat(/*want_shut_down=*/true, kMostLeaveTime);
     if (!heard.ok()) {
-      log::Warning("server", "leaving without the controller's consent: {}", Message(heard.status()));
+      log::Warning("server",
+                   "Shutting down without the controller's approval, because the heartbeat failed: {}",
+                   Message(heard.status()));
       co_return;
     }
     if (heard->should_shut_down) co_return;
     co_await controller_.WaitForChange(kLeaveInterval);
   }
-  log::Warning("server", "leaving: the controller didn't consent in time");
+  log::Warning("server",
+               "Shutting down without the controller's approval, because the controlled shutdown timed out.");
 }
 
 env::Task<void> Registration::Stop() {

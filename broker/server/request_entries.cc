@@ -18,11 +18,10 @@ bool AdmitEntries(RequestContext& context, size_t entries) {
   if (entries <= kMaxUnchargedEntries) return true;
   const size_t limit = std::max(kMaxRequestEntries, 2 * context.services.partitions.size());
   if (entries <= limit) return context.ChargeMemory(entries * kBytesPerEntry);
-  log::LimitedWarning(
-      "server",
-      "Closing the connection of {}: its request names {} partitions, topics or keys, but at most {} "
-      "are allowed. The client must send smaller requests.",
-      context.connection.client_host, entries, limit);
+  log::LimitedWarning("server",
+                      "Closing the connection from {}. Its request names {} partitions, topics or keys, but "
+                      "at most {} are allowed. The client must send smaller requests.",
+                      context.connection.client_host, entries, limit);
   context.Unanswered();
   context.CloseConnection(CloseReason::kInvalidRequest);
   return false;

@@ -60,7 +60,7 @@ TEST_F(SuspectedBrokersTest, WakesAllWaitersWhenBrokerIsFenced) {
   world_.RunFor(absl::Milliseconds(20));
   Publish(false);
   world_.RunFor(absl::Milliseconds(5));
-  EXPECT_EQ(*first, absl::InfiniteDuration()) << "a change without a verdict";
+  EXPECT_EQ(*first, absl::InfiniteDuration()) << "The change does not resolve the suspicion.";
   Publish(true);
   world_.RunFor(absl::Milliseconds(1));
   EXPECT_LE(*first, absl::Milliseconds(26));
@@ -85,7 +85,7 @@ TEST_F(SuspectedBrokersTest, RepeatedLossDoesNotRestartTimeout) {
   EXPECT_EQ(*wait, kPatience - absl::Milliseconds(400));
   suspected_.Lost(kBroker);
   EXPECT_FALSE(suspected_.Suspects(kBroker))
-      << "it can't be reached from here, and the controller reaches it";
+      << "The controller can reach the broker, although this node cannot.";
   suspected_.Heard(kBroker);
   suspected_.Lost(kBroker);
   EXPECT_TRUE(suspected_.Suspects(kBroker));

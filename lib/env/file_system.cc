@@ -17,15 +17,16 @@ Status MarkDeviceFailure(Status status) {
 bool IsDeviceFailure(const Status& status) { return status.GetPayload(kDeviceFailure).has_value(); }
 
 StatusOr<std::unique_ptr<WholeFileSystem>> FileSystem::OpenWhole(const std::string& path) {
-  return MakeStatus(StatusCode::kUnimplemented, "{} is synced file by file", path);
+  return MakeStatus(StatusCode::kUnimplemented, "the file system of {} cannot be synced with a single call",
+                    path);
 }
 
 StatusOr<std::string> FileSystem::ReadWhole(const std::string& path, uint64_t max_bytes) {
   DOHLE_ASSIGN_OR_RETURN(std::unique_ptr<File> file, Open(path, OpenMode::kReadOnly));
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   if (size > max_bytes) {
-    return MakeStatus(StatusCode::kOutOfRange, "{} has {} bytes, more than the {} that are expected there",
-                      path, size, max_bytes);
+    return MakeStatus(StatusCode::kOutOfRange, "{} has {} bytes, which exceeds the limit of {} bytes", path,
+                      size, max_bytes);
   }
   std::string content(size, '\0');
   DOHLE_ASSIGN_OR_RETURN(const size_t n, file->ReadAt(0, content.data(), content.size()));

@@ -28,7 +28,7 @@ TEST(RunningTasks, WaitsForAllTasks) {
   const auto& executors = posix.env().executors;
   std::promise<int> none_yet;
   Spawn(*executors[0], WaitForNone(&tasks, &ended, &none_yet));
-  EXPECT_EQ(none_yet.get_future().get(), 0) << "nobody holds";
+  EXPECT_EQ(none_yet.get_future().get(), 0) << "No task is running.";
 
   auto end = std::make_shared<OneShot<bool>>();
   auto other_end = std::make_shared<OneShot<bool>>();

@@ -32,7 +32,7 @@ Task<StatusOr<size_t>> ReadSome(Connection& connection, char* buffer, size_t n) 
       case IoResult::Kind::kEndOfStream:
         co_return size_t{0};
       case IoResult::Kind::kFailed:
-        co_return MakeStatus(StatusCode::kUnavailable, "connection to {} is gone",
+        co_return MakeStatus(StatusCode::kUnavailable, "the connection to {} was lost",
                              ToString(connection.peer()));
       case IoResult::Kind::kWouldBlock:
         break;
@@ -62,7 +62,8 @@ Task<Status> WriteAll(Connection& connection, std::string_view data) {
     } else if (result.kind == IoResult::Kind::kWouldBlock) {
       co_await Writable{&connection};
     } else {
-      co_return MakeStatus(StatusCode::kUnavailable, "connection to {} is gone", ToString(connection.peer()));
+      co_return MakeStatus(StatusCode::kUnavailable, "the connection to {} was lost",
+                           ToString(connection.peer()));
     }
   }
   co_return OkStatus();

@@ -30,7 +30,7 @@ Task<StatusOr<T>> Within(absl::Duration patience, Task<StatusOr<T>> work) {
   Spawn(*Executor::Current(), Deliver(std::move(work), result));
   std::optional<StatusOr<T>> got = co_await result->WaitFor(patience);
   if (got) co_return std::move(*got);
-  co_return MakeStatus(StatusCode::kDeadlineExceeded, "no answer within {}", absl::FormatDuration(patience));
+  co_return MakeStatus(StatusCode::kDeadlineExceeded, "timed out after {}", absl::FormatDuration(patience));
 }
 
 }  // namespace dohle::env

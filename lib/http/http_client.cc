@@ -15,8 +15,8 @@ namespace {
 constexpr size_t kMaxHeadBytes = size_t{16} << 10;
 constexpr size_t kReadBytes = size_t{16} << 10;
 
-Status Incomplete() { return MakeStatus(StatusCode::kFailedPrecondition, "the answer isn't complete"); }
-Status NoHttp() { return MakeStatus(StatusCode::kUnavailable, "the answer is no HTTP"); }
+Status Incomplete() { return MakeStatus(StatusCode::kFailedPrecondition, "the response is incomplete"); }
+Status NoHttp() { return MakeStatus(StatusCode::kUnavailable, "the response is not valid HTTP"); }
 
 std::optional<std::string_view> FieldOf(std::string_view head, std::string_view name) {
   while (!head.empty()) {
@@ -86,7 +86,7 @@ StatusOr<Head> ParseHead(std::string_view received) {
 }
 
 Status TooLarge(size_t max_body_bytes) {
-  return MakeStatus(StatusCode::kResourceExhausted, "the answer has more than {} bytes", max_body_bytes);
+  return MakeStatus(StatusCode::kResourceExhausted, "the response is larger than {} bytes", max_body_bytes);
 }
 
 // Streams the body to `options.take_body`. `received` holds the bytes read so far, starting with the head.
@@ -106,7 +106,7 @@ env::Task<StatusOr<HttpAnswer>> PassBody(env::Connection& connection, Head head,
     const StatusOr<size_t> got = co_await env::ReadSome(connection, buffer.data(), buffer.size());
     if (!got.ok()) co_return got.status();
     if (*got == 0 && !head.length) co_return answer;
-    if (*got == 0) co_return MakeStatus(StatusCode::kUnavailable, "the answer was cut off");
+    if (*got == 0) co_return MakeStatus(StatusCode::kUnavailable, "the response was truncated");
     piece = std::string_view(buffer).substr(0, *got);
   }
 }
@@ -131,7 +131,7 @@ env::Task<StatusOr<HttpAnswer>> ReadAnswer(env::Connection& connection, const Ht
       answer->body.clear();
     }
     if (answer.ok() || answer.status().code() != StatusCode::kFailedPrecondition) co_return answer;
-    if (*got == 0) co_return MakeStatus(StatusCode::kUnavailable, "the answer was cut off");
+    if (*got == 0) co_return MakeStatus(StatusCode::kUnavailable, "the response was truncated");
   }
 }
 
@@ -171,7 +171,8 @@ env::Task<StatusOr<HttpAnswer>> HttpGet(env::Transport& transport, env::Executor
   StatusOr<HttpAnswer> answer = MakeStatus(StatusCode::kUnavailable, "{}", Message(written));
   if (written.ok()) answer = co_await ReadAnswer(**connection, options);
   if (deadline.passed())
-    co_return MakeStatus(StatusCode::kDeadlineExceeded, "{} did not answer in time", env::ToString(endpoint));
+    co_return MakeStatus(StatusCode::kDeadlineExceeded, "{} did not respond in time",
+                         env::ToString(endpoint));
   co_return answer;
 }
 

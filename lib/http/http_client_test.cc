@@ -67,7 +67,7 @@ env::Task<HttpResponse> Answer(std::string body) {
 }
 
 TEST_F(HttpClientTest, ReturnsServerResponse) {
-  EXPECT_EQ(Get("/a").status().code(), StatusCode::kUnavailable) << "nobody listens";
+  EXPECT_EQ(Get("/a").status().code(), StatusCode::kUnavailable) << "No server is listening.";
   std::vector<HttpRoute> routes;
   routes.push_back({"/a", [] { return Answer("hello"); }});
   routes.push_back({"/large", [] { return Answer(std::string(300'000, 'x')); }});

@@ -162,11 +162,11 @@ env::Task<void> HttpServer::Serve(std::shared_ptr<Shared> shared,
     if (parse.kind == HttpParse::Kind::kTooLarge) {
       response = Plain(431, "the request is larger than 8 KiB\n");
     } else if (parse.kind == HttpParse::Kind::kBad) {
-      response = Plain(400, "this is no HTTP/1.1 request\n");
+      response = Plain(400, "the request is not valid HTTP/1.1\n");
     } else if (request.method != "GET" && request.method != "HEAD") {
-      response = Plain(405, "only GET and HEAD are served\n");
+      response = Plain(405, "only GET and HEAD are supported\n");
     } else if (request.has_body) {
-      response = Plain(413, "requests have no body here\n");
+      response = Plain(413, "the request must not have a body\n");
     } else if (route == nullptr) {
       response = Plain(404, "no such page\n");
     } else if (route->cost == RouteCost::kCheap) {

@@ -18,7 +18,7 @@ template <typename M>
 absl::Status DecodeWhole(std::string_view bytes, int16_t version, M* message) {
   Reader reader(bytes);
   if (absl::Status status = Decode(reader, version, message); !status.ok()) return status;
-  if (!reader.empty()) reader.Fail("bytes behind the end of the message");
+  if (!reader.empty()) reader.Fail("trailing bytes after the end of the message");
   return reader.status();
 }
 
@@ -90,7 +90,7 @@ inline int16_t CoordinatorRecordType(std::string_view key) {
 template <typename Key>
 absl::Status DecodeCoordinatorKey(std::string_view bytes, Key* key) {
   if (CoordinatorRecordType(bytes) != Key::kCoordinatorRecordType) {
-    return absl::InvalidArgumentError("not a key of that type");
+    return absl::InvalidArgumentError("the key does not have the expected record type");
   }
   return DecodeWhole(bytes.substr(sizeof(int16_t)), Key::kVersions.min, key);
 }

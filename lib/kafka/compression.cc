@@ -25,13 +25,13 @@ Status LibraryError(std::string_view library, std::string_view what) {
 }
 
 StatusOr<std::string> CompressGzip(std::string_view data, int level) {
-  if (data.size() > std::numeric_limits<uInt>::max()) return LibraryError("zlib", "more than 4 GiB");
+  if (data.size() > std::numeric_limits<uInt>::max()) return LibraryError("zlib", "the input is larger than 4 GiB");
   z_stream stream{};
   const int zlib_level = level == kDefaultCompressionLevel ? Z_DEFAULT_COMPRESSION : std::clamp(level, 1, 9);
   constexpr int kGzipWindow = 15 + 16;  // Adding 16 selects the gzip format.
   constexpr int kMemoryLevel = 8;
   if (deflateInit2(&stream, zlib_level, Z_DEFLATED, kGzipWindow, kMemoryLevel, Z_DEFAULT_STRATEGY) != Z_OK) {
-    return MakeStatus(StatusCode::kResourceExhausted, "zlib: no memory");
+    return MakeStatus(StatusCode::kResourceExhausted, "zlib: out of memory");
   }
   std::string out(deflateBound(&stream, data.size()), '\0');
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(data.data()));
@@ -130,8 +130,8 @@ StatusOr<std::string> ReadAll(Decompressor& stream, Codec codec, size_t max_size
     DOHLE_ASSIGN_OR_RETURN(const size_t n, stream.Read(out.data() + used, out.size() - used));
     out.resize(used + n);
     if (out.size() > max_size) {
-      return MakeStatus(StatusCode::kResourceExhausted, "{} data grows beyond {} bytes", Name(codec),
-                        max_size);
+      return MakeStatus(StatusCode::kResourceExhausted, "the decompressed {} data exceeds {} bytes",
+                        Name(codec), max_size);
     }
     if (n == 0) return out;
   }

@@ -69,7 +69,7 @@ class Gzip : public Decompressor {
       const int result = inflate(&stream_, Z_NO_FLUSH);
       ended_ = result == Z_STREAM_END;
       if (result == Z_BUF_ERROR || (result == Z_OK && before == 0 && stream_.avail_out == space)) {
-        return Malformed("gzip", "cut off");
+        return Malformed("gzip", "truncated input");
       }
       if (result != Z_OK && !ended_)
         return Malformed("gzip", stream_.msg != nullptr ? stream_.msg : "inflate");
@@ -119,14 +119,14 @@ class Snappy : public Decompressor {
     // Several streams may be concatenated, and each has its own header.
     while (data_.starts_with(kXerialMagic)) {
       const size_t header = kXerialMagic.size() + kXerialVersions.size();
-      if (data_.size() < header) return Malformed("snappy", "cut off");
+      if (data_.size() < header) return Malformed("snappy", "truncated input");
       data_.remove_prefix(header);
     }
     if (data_.empty()) return data_;
-    if (data_.size() < sizeof(uint32_t)) return Malformed("snappy", "cut off");
+    if (data_.size() < sizeof(uint32_t)) return Malformed("snappy", "truncated input");
     const auto size = LoadBigEndian<uint32_t>(data_.data());
     data_.remove_prefix(sizeof(uint32_t));
-    if (size > data_.size()) return Malformed("snappy", "cut off");
+    if (size > data_.size()) return Malformed("snappy", "truncated input");
     const std::string_view block = data_.substr(0, size);
     data_.remove_prefix(size);
     return block;
@@ -138,16 +138,15 @@ class Snappy : public Decompressor {
     if (compressed.empty()) return OkStatus();
     size_t size = 0;
     if (!snappy::GetUncompressedLength(compressed.data(), compressed.size(), &size)) {
-      return Malformed("snappy", "length of a block");
+      return Malformed("snappy", "invalid block length");
     }
     // A snappy copy element of 3 bytes yields at most 64 bytes. A length beyond this ratio must be forged, so
     // it is rejected before any memory is allocated.
     constexpr size_t kMaxRatio = 64;
     if (size > max_block_size_) {
-      return MakeStatus(StatusCode::kResourceExhausted, "snappy block of more than {} bytes",
-                        max_block_size_);
+      return MakeStatus(StatusCode::kResourceExhausted, "a snappy block exceeds {} bytes", max_block_size_);
     }
-    if (size / kMaxRatio > compressed.size()) return Malformed("snappy", "length of a block");
+    if (size / kMaxRatio > compressed.size()) return Malformed("snappy", "invalid block length");
     block_.resize(size);
     if (!snappy::RawUncompress(compressed.data(), compressed.size(), block_.data())) {
       block_.clear();
@@ -189,7 +188,7 @@ class Lz4 : public Decompressor {
       data_.remove_prefix(consumed);
       frame_ended_ = result == 0;
       if (produced != 0) return produced;
-      if (consumed == 0 && !frame_ended_) return Malformed("lz4", "cut off");
+      if (consumed == 0 && !frame_ended_) return Malformed("lz4", "truncated input");
     }
     return 0;
   }
@@ -197,8 +196,8 @@ class Lz4 : public Decompressor {
  private:
   Status CheckFrame() {
     constexpr int kReservedFlags = 0x03;  // One of these bits now announces a dictionary id.
-    if (data_.size() <= kLz4Magic.size()) return Malformed("lz4", "cut off");
-    if (!data_.starts_with(kLz4Magic)) return Malformed("lz4", "no frame");
+    if (data_.size() <= kLz4Magic.size()) return Malformed("lz4", "truncated input");
+    if (!data_.starts_with(kLz4Magic)) return Malformed("lz4", "missing frame header");
     const int flags = data_[kLz4Magic.size()];
     if ((flags & kIndependentBlocks) == 0 && !dependent_blocks_)
       return Malformed("lz4", "dependent blocks are not supported");
@@ -235,7 +234,8 @@ class Zstd : public Decompressor {
       const size_t result = ZSTD_decompressStream(stream_, &output, &input_);
       if (ZSTD_isError(result) != 0) return Malformed("zstd", ZSTD_getErrorName(result));
       frame_ended_ = result == 0;
-      if (output.pos == 0 && input_.pos == before && !frame_ended_) return Malformed("zstd", "cut off");
+      if (output.pos == 0 && input_.pos == before && !frame_ended_)
+        return Malformed("zstd", "truncated input");
     }
     return output.pos;
   }
@@ -249,7 +249,8 @@ class Zstd : public Decompressor {
 template <typename Stream>
 StatusOr<std::unique_ptr<Decompressor>> Opened(std::string_view data) {
   auto stream = std::make_unique<Stream>(data);
-  if (!stream->Open()) return MakeStatus(StatusCode::kResourceExhausted, "no memory to decompress");
+  if (!stream->Open())
+    return MakeStatus(StatusCode::kResourceExhausted, "not enough memory to decompress the data");
   return stream;
 }
 

@@ -51,7 +51,8 @@ TEST_P(CodecTest, StreamsInPiecesOfAnySize) {
       out.append(buffer, 0, *n);
     }
     EXPECT_EQ(out, data) << piece;
-    EXPECT_EQ(*(*stream)->Read(buffer.data(), buffer.size()), 0u) << "the end stays the end";
+    EXPECT_EQ(*(*stream)->Read(buffer.data(), buffer.size()), 0u)
+        << "Reading again at the end returns no data.";
   }
 }
 

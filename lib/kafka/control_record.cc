@@ -19,7 +19,7 @@ StatusOr<ControlRecordType> ParseControlRecordKey(std::string_view key) {
   Reader reader(key);
   const int16_t version = reader.Int16();
   const int16_t type = reader.Int16();
-  if (reader.ok() && version < 0) reader.Fail("version of a control record's key");
+  if (reader.ok() && version < 0) reader.Fail("negative version in the key of a control record");
   DOHLE_RETURN_IF_ERROR(reader.status());
   if (type < 0 || type > static_cast<int16_t>(ControlRecordType::kKraftVoters)) {
     return MakeStatus(StatusCode::kUnimplemented, "unknown control record type {}", type);
@@ -48,7 +48,7 @@ StatusOr<int32_t> ParseEndTransactionValue(std::string_view value) {
   Reader reader(value);
   const int16_t version = reader.Int16();
   const int32_t coordinator_epoch = reader.Int32();
-  if (reader.ok() && version < 0) reader.Fail("version of a transaction marker");
+  if (reader.ok() && version < 0) reader.Fail("negative version in a transaction marker");
   DOHLE_RETURN_IF_ERROR(reader.status());
   return coordinator_epoch;
 }

@@ -66,7 +66,7 @@ TEST(MalformedTest, TruncatedMessagesFail) {
       }
     }
   }
-  EXPECT_GT(samples, all * 9 / 10) << "chance must give most messages";
+  EXPECT_GT(samples, all * 9 / 10) << "Random input must produce a sample of most messages.";
 }
 
 TEST(MalformedTest, MessagesWithFlippedBitsFailOrAreStable) {

@@ -11,7 +11,7 @@ MetadataFrame ReadMetadataFrame(Reader& reader) {
   if (reader.ok() && frame_version != kMetadataFrameVersion)
     reader.Fail("unknown frame version of a metadata record");
   if (reader.ok() && (type > INT16_MAX || version > INT16_MAX))
-    reader.Fail("type or version of a metadata record");
+    reader.Fail("invalid type or version in a metadata record");
   return {static_cast<int16_t>(type), static_cast<int16_t>(version)};
 }
 

@@ -26,7 +26,7 @@ template <typename Variant, typename Record>
 absl::StatusOr<Variant> DecodeFramed(Reader& reader, const MetadataFrame& frame) {
   Record record;
   if (absl::Status status = Decode(reader, frame.version, &record); !status.ok()) return status;
-  if (!reader.empty()) reader.Fail("bytes behind the end of a metadata record");
+  if (!reader.empty()) reader.Fail("trailing bytes after the end of a metadata record");
   if (!reader.ok()) return reader.status();
   return Variant(std::move(record));
 }

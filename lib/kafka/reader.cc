@@ -123,7 +123,7 @@ std::optional<Records> Reader::OptionalRecords(bool flexible, bool nullable) {
 int64_t Reader::ArrayLength(bool flexible, bool nullable, size_t min_element_size, size_t element_memory) {
   const int64_t length = CheckedLength(flexible ? int64_t{UnsignedVarint()} - 1 : int64_t{Int32()}, nullable);
   if (length > 0 && static_cast<uint64_t>(length) > remaining() / min_element_size) {
-    Fail("array has more elements than bytes remain for");
+    Fail("array length exceeds the remaining bytes");
     return kNull;
   }
   if (length <= 0) return length;

@@ -106,7 +106,7 @@ class Reader {
   template <typename T>
   T BigEndian() {
     if (remaining() < sizeof(T)) [[unlikely]] {
-      Fail("ends within a number");
+      Fail("truncated number");
       return 0;
     }
     const T value = LoadBigEndian<T>(cursor_);

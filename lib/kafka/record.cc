@@ -39,7 +39,7 @@ StatusOr<RecordReader> RecordReader::Open(const RecordBatchView& batch, size_t m
   if (!codec.has_value())
     return MakeStatus(StatusCode::kInvalidArgument, "unknown codec {}", batch.attributes() & kCodecMask);
   if (batch.record_count() < 0)
-    return MakeStatus(StatusCode::kInvalidArgument, "record count {}", batch.record_count());
+    return MakeStatus(StatusCode::kInvalidArgument, "invalid record count {}", batch.record_count());
   RecordReader reader(batch, max_size);
   if (*codec == Codec::kNone) {
     reader.available_ = batch.payload();
@@ -102,7 +102,7 @@ bool RecordReader::Fill(size_t size) {
 bool RecordReader::BeginRecord(size_t* length) {
   if (!status_.ok()) return false;
   if (index_ == batch_.record_count()) {
-    if (Fill(1)) Fail("bytes behind the last record");
+    if (Fill(1)) Fail("trailing bytes after the last record");
     return false;
   }
   Fill(kMaxVarintSize);
@@ -131,7 +131,7 @@ bool RecordReader::Skim(RecordOutline* outline) {
 }
 
 bool RecordReader::Parse(size_t length, Record* record) {
-  if (!Fill(length)) return Fail("is cut off");
+  if (!Fill(length)) return Fail("the record is truncated");
   const std::string_view body = available_.substr(0, length);
   Reader reader(body);
   reader.Int8();  // Skip the record attributes, which are unused.
@@ -140,15 +140,15 @@ bool RecordReader::Parse(size_t length, Record* record) {
   record->key = OptionalBytes(reader);
   record->value = OptionalBytes(reader);
   const int32_t headers = reader.Varint();
-  if (!reader.ok()) return Fail("fields exceed its length");
+  if (!reader.ok()) return Fail("the fields exceed the record length");
   if (headers < 0 || static_cast<size_t>(headers) > reader.remaining() / kMinHeaderSize)
-    return Fail("header count");
+    return Fail("invalid header count");
   record->headers = {headers, body.substr(reader.position())};
   for (int32_t i = 0; i < headers && reader.ok(); ++i) {
-    if (!OptionalBytes(reader).has_value()) return Fail("header without key");
+    if (!OptionalBytes(reader).has_value()) return Fail("a header has no key");
     OptionalBytes(reader);
   }
-  if (!reader.ok() || !reader.empty()) return Fail("fields don't fill its length");
+  if (!reader.ok() || !reader.empty()) return Fail("the fields do not match the record length");
   available_.remove_prefix(length);
   return EndRecord(offset_delta, timestamp_delta, &record->offset, &record->timestamp_ms);
 }
@@ -170,26 +170,26 @@ bool RecordReader::EndRecord(int32_t offset_delta, int64_t timestamp_delta, Offs
 template <typename Number>
 bool RecordReader::ReadNumber(size_t& left, Number* number) {
   const size_t size = std::min(left, kMaxVarlongSize);
-  if (available_.size() < size && !Fill(size)) return Fail("is cut off");
+  if (available_.size() < size && !Fill(size)) return Fail("the record is truncated");
   Reader reader(available_.substr(0, size));
   if constexpr (std::is_same_v<Number, int64_t>) {
     *number = reader.Varlong();
   } else {
     *number = reader.Varint();
   }
-  if (!reader.ok()) return Fail("fields exceed its length");
+  if (!reader.ok()) return Fail("the fields exceed the record length");
   available_.remove_prefix(reader.position());
   left -= reader.position();
   return true;
 }
 
 bool RecordReader::Discard(size_t& left, size_t bytes) {
-  if (bytes > left) return Fail("fields exceed its length");
+  if (bytes > left) return Fail("the fields exceed the record length");
   left -= bytes;
   while (bytes > available_.size()) {
     bytes -= available_.size();
     available_ = {};
-    if (!Fill(1)) return Fail("is cut off");
+    if (!Fill(1)) return Fail("the record is truncated");
   }
   available_.remove_prefix(bytes);
   return true;
@@ -212,13 +212,14 @@ bool RecordReader::SkimLargeRecord(size_t left, RecordOutline* outline) {
                     ReadNumber(left, &offset_delta) && DiscardField(left, &outline->has_key) &&
                     DiscardField(left, &present) && ReadNumber(left, &headers);
   if (!read) return false;
-  if (headers < 0 || static_cast<size_t>(headers) > left / kMinHeaderSize) return Fail("header count");
+  if (headers < 0 || static_cast<size_t>(headers) > left / kMinHeaderSize)
+    return Fail("invalid header count");
   for (int32_t i = 0; i < headers; ++i) {
     if (!DiscardField(left, &present)) return false;
-    if (!present) return Fail("header without key");
+    if (!present) return Fail("a header has no key");
     if (!DiscardField(left, &present)) return false;
   }
-  if (left != 0) return Fail("fields don't fill its length");
+  if (left != 0) return Fail("the fields do not match the record length");
   return EndRecord(offset_delta, timestamp_delta, &outline->offset, &outline->timestamp_ms);
 }
 

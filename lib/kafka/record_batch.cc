@@ -33,7 +33,7 @@ StatusOr<RecordBatchView> RecordBatchView::Parse(std::string_view bytes) {
   // Check the magic byte first. Older formats have it at the same position, but may be shorter than a v2
   // header.
   if (bytes.size() > kMagicAt && LoadBigEndian<int8_t>(bytes.data() + kMagicAt) != kBatchMagic) {
-    return MakeStatus(StatusCode::kUnimplemented, "record batch of magic {}",
+    return MakeStatus(StatusCode::kUnimplemented, "record batch has unsupported magic {}",
                       LoadBigEndian<int8_t>(bytes.data() + kMagicAt));
   }
   if (bytes.size() >= kBatchPrefixSize) {
@@ -41,7 +41,7 @@ StatusOr<RecordBatchView> RecordBatchView::Parse(std::string_view bytes) {
     if (length < static_cast<int32_t>(kBatchHeaderSize - kBatchPrefixSize)) return Invalid("length", length);
     if (bytes.size() - kBatchPrefixSize >= static_cast<size_t>(length)) return RecordBatchView(bytes);
   }
-  return MakeStatus(StatusCode::kOutOfRange, "record batch is cut off after {} bytes", bytes.size());
+  return MakeStatus(StatusCode::kOutOfRange, "record batch is truncated after {} bytes", bytes.size());
 }
 
 int32_t RecordBatchView::last_sequence() const {
@@ -80,12 +80,12 @@ Status CheckProducedHeader(const RecordBatchView& batch) {
   DOHLE_RETURN_IF_ERROR(CheckHeader(batch));
   if (batch.record_count() == 0) return Invalid("no records", 0);
   if (batch.record_count() != batch.last_offset_delta() + 1)
-    return Invalid("offsets are not dense", batch.record_count());
+    return Invalid("offsets are not consecutive", batch.record_count());
   if (batch.has_producer_id()) {
     if (batch.producer_epoch().value() < 0)
       return Invalid("negative producer epoch", batch.producer_epoch().value());
     if (!batch.is_control() && batch.base_sequence() < 0)
-      return Invalid("producer without sequence", batch.base_sequence());
+      return Invalid("producer id without a sequence number", batch.base_sequence());
   }
   return OkStatus();
 }

@@ -120,7 +120,7 @@ TEST(RecordBatchTest, PatchesInPlace) {
   const RecordBatchView batch(bytes);
   EXPECT_EQ(batch.base_offset(), Offset(77));
   EXPECT_EQ(batch.partition_leader_epoch(), LeaderEpoch(8));
-  EXPECT_TRUE(batch.CrcMatches()) << "neither is covered";
+  EXPECT_TRUE(batch.CrcMatches()) << "The CRC covers neither field.";
   SetLogAppendTime(bytes.data(), 5555);
   EXPECT_TRUE(batch.CrcMatches());
   EXPECT_EQ(batch.timestamp_type(), TimestampType::kLogAppendTime);

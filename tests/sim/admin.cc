@@ -34,11 +34,11 @@ void CompareTopic(const std::string& name, const TopicModel& expected,
                   std::vector<std::string>* differences) {
   if (expected.state == TopicModel::State::kUnknown) return;
   if (expected.state == TopicModel::State::kAbsent) {
-    if (found != nullptr) differences->push_back(fmt::format("topic {} was deleted and is there", name));
+    if (found != nullptr) differences->push_back(fmt::format("topic {} was deleted but still exists", name));
   } else if (found == nullptr) {
-    differences->push_back(fmt::format("topic {} was created and isn't there", name));
+    differences->push_back(fmt::format("topic {} was created but does not exist", name));
   } else if (found->topic_id != expected.id) {
-    differences->push_back(fmt::format("topic {} has another id", name));
+    differences->push_back(fmt::format("topic {} has an unexpected id", name));
   } else if (found->partitions.size() != static_cast<size_t>(expected.partitions)) {
     differences->push_back(fmt::format("topic {} has {} partitions", name, found->partitions.size()));
   }
@@ -171,8 +171,8 @@ env::Task<StatusOr<std::vector<std::string>>> CompareWithModel(Client* client, c
     auto retention_ms = co_await DescribeRetention(client, name);
     if (!retention_ms.ok()) co_return retention_ms.status();
     if (!expected.retention_ms.contains(*retention_ms)) {
-      differences.push_back(fmt::format("topic {}: retention.ms is {}, acknowledged was {}", name,
-                                        *retention_ms, expected.acknowledged_retention_ms));
+      differences.push_back(fmt::format("topic {}: retention.ms is {}, but the acknowledged value was {}",
+                                        name, *retention_ms, expected.acknowledged_retention_ms));
     }
   }
   co_return differences;

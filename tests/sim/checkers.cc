@@ -42,7 +42,7 @@ void CheckSomewhere(const SentBatch& batch, const FinalLog& log, Violations* vio
                                    [&](const ReadRecord& record) { return record.value == value; });
     if (found) continue;
     violations->push_back(
-        fmt::format("{}: '{}' was acknowledged, and is lost", ToString(batch.partition), value));
+        fmt::format("{}: '{}' was acknowledged but is lost", ToString(batch.partition), value));
     return;
   }
 }
@@ -60,13 +60,13 @@ void CheckOffsets(const History& history, Violations* violations) {
     for (const ReadRecord& record : log.records) {
       if (record.offset != next) {
         violations->push_back(
-            fmt::format("{}: offset {} comes where {} is due", ToString(partition), record.offset, next));
+            fmt::format("{}: found offset {}, but expected {}", ToString(partition), record.offset, next));
         break;
       }
       ++next;
     }
     if (log.records.empty() ? log.high_watermark != log.log_start_offset : next < log.high_watermark) {
-      violations->push_back(fmt::format("{}: the records end at {}, the high watermark is {}",
+      violations->push_back(fmt::format("{}: the records end at {}, but the high watermark is {}",
                                         ToString(partition), next, log.high_watermark));
     }
   }
@@ -82,12 +82,12 @@ void CheckRecords(const History& history, Violations* violations) {
       const auto origin = sent == origins.end() ? Origins::const_iterator() : sent->second.find(record.value);
       if (sent == origins.end() || origin == sent->second.end()) {
         violations->push_back(
-            fmt::format("{} at {}: nobody sent '{}'", ToString(partition), record.offset, record.value));
+            fmt::format("{} at {}: no producer sent '{}'", ToString(partition), record.offset, record.value));
         continue;
       }
       const auto [seen, fresh] = first_seen.emplace(record.value, record.offset);
       if (!fresh) {
-        violations->push_back(fmt::format("{} at {}: '{}' stands at {}, too", ToString(partition),
+        violations->push_back(fmt::format("{} at {}: '{}' also appears at offset {}", ToString(partition),
                                           record.offset, record.value, seen->second));
         continue;
       }
@@ -95,8 +95,9 @@ void CheckRecords(const History& history, Violations* violations) {
       if (!batch.idempotent) continue;
       auto& last = last_number.try_emplace({batch.producer, batch.incarnation}, -1).first->second;
       if (origin->second.number <= last) {
-        violations->push_back(fmt::format("{} at {}: '{}' comes after number {} of its producer",
-                                          ToString(partition), record.offset, record.value, last));
+        violations->push_back(
+            fmt::format("{} at {}: '{}' is out of order, because it follows record {} of the same producer",
+                        ToString(partition), record.offset, record.value, last));
       }
       last = origin->second.number;
     }
@@ -120,7 +121,7 @@ void CheckAcknowledged(const History& history, Violations* violations) {
       violations->push_back(
           fmt::format("{}: '{}' was acknowledged at offset {} at {:.3f} s, {}", ToString(batch.partition),
                       value, offset, static_cast<double>(batch.acknowledged_at.nanoseconds()) * 1e-9,
-                      found == nullptr ? "and is lost" : "where now is '" + found->value + "'"));
+                      found == nullptr ? "but is lost" : "but the offset now holds '" + found->value + "'"));
       break;
     }
   }
@@ -136,7 +137,7 @@ void CheckReads(const History& history, Violations* violations) {
       if (found != nullptr && found->value == read.value) continue;
       violations->push_back(
           fmt::format("{} at {}: '{}' was read, {}", ToString(partition), read.offset, read.value,
-                      found == nullptr ? "and is lost" : "now it is '" + found->value + "'"));
+                      found == nullptr ? "but is lost" : "but the offset now holds '" + found->value + "'"));
       break;
     }
   }
@@ -154,9 +155,9 @@ void CheckCommits(const History& history, Violations* violations) {
         }
       }
       if (one.offset >= floor) continue;
-      violations->push_back(fmt::format("group {} of {}: {} was committed, at {:.3f} s it is {}", where.first,
-                                        ToString(where.second), floor,
-                                        static_cast<double>(one.seen_at.nanoseconds()) * 1e-9, one.offset));
+      violations->push_back(fmt::format(
+          "group {} of {}: offset {} was committed, but at {:.3f} s the committed offset is {}", where.first,
+          ToString(where.second), floor, static_cast<double>(one.seen_at.nanoseconds()) * 1e-9, one.offset));
     }
   }
 }

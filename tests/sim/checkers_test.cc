@@ -146,7 +146,8 @@ TEST(LeadersSeenTest, DetectsTwoLeadersInOneEpoch) {
   EXPECT_TRUE(leaders.violations().empty());
   leaders.Note("a", Led(4, 1));
   ASSERT_EQ(leaders.violations().size(), 1U);
-  EXPECT_EQ(leaders.violations()[0], "metadata epoch 4 is led by node 2 says b, by node 1 says a");
+  EXPECT_EQ(leaders.violations()[0],
+            "metadata epoch 4 has two leaders: node 2 according to b, and node 1 according to a");
 }
 
 TEST(LeadersSeenTest, DetectsEpochRegression) {
@@ -164,14 +165,16 @@ TEST(SnapshotDifferenceTest, DetectsGapBetweenSnapshotAndLogStart) {
   NodeSnapshots cut{"b", 20, {{name, {"one", "two"}}}};
   EXPECT_EQ(Difference({whole, cut}), "");
   cut.log_start_offset = 21;
-  EXPECT_EQ(Difference({whole, cut}), "the metadata log of b begins at 21, no snapshot reaches so far");
+  EXPECT_EQ(Difference({whole, cut}),
+            "the metadata log of b starts at 21, but no snapshot covers the earlier offsets");
 }
 
 TEST(SnapshotDifferenceTest, DetectsDifferentSnapshotsWithSameName) {
   const std::string name = "00000000000000000020-0000000001.checkpoint";
   const NodeSnapshots a{"a", 0, {{name, {"one", "two"}}}};
   EXPECT_EQ(Difference({a, {"b", 0, {{name, {"one", "two"}}}}}), "");
-  EXPECT_EQ(Difference({a, {"b", 0, {{name, {"one"}}}}}), "snapshot " + name + " of b isn't that of a: two");
+  EXPECT_EQ(Difference({a, {"b", 0, {{name, {"one"}}}}}),
+            "snapshot " + name + " of b differs from that of a: two");
 }
 
 }  // namespace

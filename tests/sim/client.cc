@@ -67,7 +67,7 @@ env::Task<StatusOr<env::Endpoint>> Client::AskForLeader(TopicPartition partition
     }
   }
   ++next_;  // Another broker may have newer metadata.
-  co_return MakeStatus(StatusCode::kUnavailable, "nobody leads {}", ToString(partition));
+  co_return MakeStatus(StatusCode::kUnavailable, "partition {} has no leader", ToString(partition));
 }
 
 env::Task<StatusOr<env::Endpoint>> Client::AskForCoordinator(std::string group) {
@@ -80,7 +80,7 @@ env::Task<StatusOr<env::Endpoint>> Client::AskForCoordinator(std::string group) 
     co_return env::Endpoint{std::string(found.host.view()), static_cast<uint16_t>(found.port)};
   }
   ++next_;
-  co_return MakeStatus(StatusCode::kUnavailable, "nobody coordinates {}", group);
+  co_return MakeStatus(StatusCode::kUnavailable, "group {} has no coordinator", group);
 }
 
 void Client::Lost(const Whom& whom, const ConnectionPtr& connection) {

@@ -207,7 +207,7 @@ void Cluster::TendOne(size_t i) {
   if (member.broker == nullptr || member.started || !member.outcome->has_value()) return;
   member.started = **member.outcome;
   if (member.started->ok()) return;
-  log::Info("sim", "{} doesn't start: {}", member.node->name(), Message(*member.started));
+  log::Info("sim", "Node {} failed to start: {}", member.node->name(), Message(*member.started));
   Crash(i, env::SimNode::Death::kProcess);
   Start(i);
 }

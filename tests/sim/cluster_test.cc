@@ -139,7 +139,8 @@ TEST_F(ClusterTest, IsolatedControllerLosesLeadershipsWithinElevenSeconds) {
     if (i != lost) world.network().CutBothWays(cluster.host(lost), cluster.host(i));
   }
   Spawn(AwaitOtherLeaders(&observer, static_cast<int32_t>(lost + 1), &led));
-  EXPECT_FALSE(RunUntil([&] { return led; }, absl::Seconds(7))) << "nobody waited for its heartbeats";
+  EXPECT_FALSE(RunUntil([&] { return led; }, absl::Seconds(7)))
+      << "The controller should have waited for the broker's heartbeats.";
   EXPECT_TRUE(RunUntil([&] { return led; }, absl::Seconds(4)));
 }
 

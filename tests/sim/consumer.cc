@@ -242,8 +242,8 @@ env::Task<bool> Consumer::Read(TopicPartition partition) {
   auto fetched = co_await FetchFrom(&client_, partition, position, control_.calm ? kCalmPollMs : kPollMs);
   if (!fetched.ok()) {
     if (absl::IsDataLoss(fetched.status()) && !history_.DiskMayLie(client_.now())) {
-      history_.Violation(fmt::format("{} at {}: fetched what is no batch: {}", ToString(partition), position,
-                                     Message(fetched.status())));
+      history_.Violation(fmt::format("{} at {}: the fetched data is not a valid batch: {}",
+                                     ToString(partition), position, Message(fetched.status())));
     }
     co_return false;
   }
@@ -262,7 +262,7 @@ env::Task<bool> Consumer::Read(TopicPartition partition) {
   for (const ReadRecord& record : fetched->records) {
     if (record.offset != next) {
       history_.Violation(
-          fmt::format("{}: offset {} was read where {} was due", ToString(partition), record.offset, next));
+          fmt::format("{}: read offset {}, but expected {}", ToString(partition), record.offset, next));
     }
     next = record.offset + 1;
     history_.Read(partition, record.offset, record.value, record.at);

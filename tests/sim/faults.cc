@@ -98,7 +98,7 @@ void Faults::FullDisk(absl::Duration when) {
     disk.set_capacity(disk.used_bytes() + left);
   });
   when += absl::Milliseconds(world_.random().Between(500, 5000));
-  At(when, fmt::format("disk of node {} has room", node),
+  At(when, fmt::format("disk of node {} has free space again", node),
      [this, node] { cluster_.node(node).disk().set_capacity(uint64_t{1} << 40); });
   // In half of the cases the node is not restarted, because it must resume writing on its own.
   if (left % 2 == 0) return;
@@ -118,7 +118,7 @@ void Faults::IoErrors(absl::Duration when) {
      [this, node, fault] { cluster_.node(node).disk().AddFault(fault); });
   when += absl::Milliseconds(world_.random().Between(200, 4000));
   // An init system restarts a broker whose only log directory has failed.
-  At(when, fmt::format("crash of node {}, its disk is well", node), [this, node] {
+  At(when, fmt::format("crash of node {}, and its disk is repaired", node), [this, node] {
     cluster_.node(node).disk().ClearFaults();
     Kill(node, SimNode::Death::kProcess);
   });
@@ -138,18 +138,18 @@ void Faults::Network(absl::Duration when) {
          [&network, client, broker] { network.ResetConnections(client, broker); });
       return;
     case 1:
-      At(when, "messages get lost", [&network] { network.set_loss_chance(0.2); });
-      At(end, "no message gets lost", [&network] { network.set_loss_chance(0); });
+      At(when, "packet loss starts", [&network] { network.set_loss_chance(0.2); });
+      At(end, "packet loss ends", [&network] { network.set_loss_chance(0); });
       return;
     case 2:
-      At(when, "messages are late",
+      At(when, "network latency increases",
          [&network] { network.SetDelay(absl::Milliseconds(1), absl::Milliseconds(400)); });
-      At(end, "messages are in time",
+      At(end, "network latency returns to normal",
          [&network] { network.SetDelay(absl::Microseconds(20), absl::Microseconds(500)); });
       return;
     case 3:
-      At(when, "what brokers ask of each other comes once more, late", [this] { strays_.set_chance(0.3); });
-      At(end, "nothing comes twice", [this] { strays_.set_chance(0); });
+      At(when, "delayed duplicates of inter-broker requests start", [this] { strays_.set_chance(0.3); });
+      At(end, "duplicates of inter-broker requests end", [this] { strays_.set_chance(0); });
       return;
     default:
       Cut(when, end, client, broker);
@@ -166,13 +166,13 @@ void Faults::Cut(absl::Duration when, absl::Duration end, const std::string& one
       }
     });
   } else if (cluster_.size() > 1 && world_.random().Chance(0.3)) {
-    At(when, fmt::format("nothing gets from {} to {}", one, other),
+    At(when, fmt::format("traffic from {} to {} is dropped", one, other),
        [&network, one, other] { network.Cut(one, other); });
   } else {
-    At(when, fmt::format("{} and {} are cut off", one, other),
+    At(when, fmt::format("{} and {} are cut off from each other", one, other),
        [&network, one, other] { network.CutBothWays(one, other); });
   }
-  At(end, "the network is whole", [&network] { network.HealAll(); });
+  At(end, "all network partitions heal", [&network] { network.HealAll(); });
 }
 
 void Faults::ClockJump(absl::Duration when) {
@@ -195,7 +195,7 @@ void Faults::RollingRestart(absl::Duration when) {
   const absl::Duration step = absl::Milliseconds(world_.random().Between(500, 4000));
   const absl::Duration down = absl::Milliseconds(world_.random().Between(0, 300));
   for (size_t node = 0; node < cluster_.size(); ++node) {
-    At(when, fmt::format("a rolling restart comes to node {}", node),
+    At(when, fmt::format("a rolling restart reaches node {}", node),
        [this, node, down] { cluster_.RestartCleanly(node, down); });
     when += step;
   }
@@ -210,7 +210,7 @@ void Faults::Replacement(absl::Duration when) {
     fault.kind = env::DiskFaultKind::kMisdirected;
     fault.skip = world_.random().Between(0, 10);
     fault.times = world_.random().Between(1, 5);
-    At(when, fmt::format("disk of node {} writes elsewhere", node), [this, node, fault] {
+    At(when, fmt::format("disk of node {} misdirects a write", node), [this, node, fault] {
       if (!cluster_.running(node)) return;
       cluster_.CondemnDisk(node);
       history_.DiskLies(world_.now() + kLiesAreOver);
@@ -238,7 +238,7 @@ void Faults::Isolation(absl::Duration when) {
   }
   const auto death = options_.power_cuts ? SimNode::Death::kPower : SimNode::Death::kProcess;
   when += absl::Milliseconds(world_.random().Between(500, 2500));
-  At(when, fmt::format("node {} dies beside those that are stopped", victim),
+  At(when, fmt::format("node {} crashes while other nodes are stopped", victim),
      [this, victim, death] { Kill(victim, death); });
   At(when + absl::Milliseconds(world_.random().Between(0, 6000)), fmt::format("node {} starts", victim),
      [this, victim] { StartAgain(victim); });
@@ -282,9 +282,9 @@ absl::Duration Faults::Calm(absl::Duration when) {
   const absl::Duration calm = absl::Seconds(long_one ? world_.random().Between(600, 1200)  //
                                                      : world_.random().Between(60, 240));
   const absl::Duration at_work = absl::Milliseconds(world_.random().Between(-500, 3000));
-  At(when, fmt::format("little happens for {}", absl::FormatDuration(calm)),
+  At(when, fmt::format("the clients are mostly idle for {}", absl::FormatDuration(calm)),
      [this] { control_.calm = true; });
-  At(when + calm - at_work, "the clients are at work", [this] { control_.calm = false; });
+  At(when + calm - at_work, "the clients resume their normal load", [this] { control_.calm = false; });
   return calm;
 }
 

@@ -171,9 +171,10 @@ bool Producer::Settle(const Window& window) {
 
 void Producer::OnRejected(int16_t error) {
   if (history_.Promised(options_.partition.topic, incarnation_began_)) {
-    history_.Violation(fmt::format("{}: producer {}.{} (id {}), all in order, is refused with {}",
-                                   ToString(options_.partition), options_.number, incarnation_, producer_id_,
-                                   kafka::Name(kafka::ErrorFromCode(error))));
+    history_.Violation(
+        fmt::format("{}: producer {}.{} (id {}) sent its batches in order, but was rejected with {}",
+                    ToString(options_.partition), options_.number, incarnation_, producer_id_,
+                    kafka::Name(kafka::ErrorFromCode(error))));
   }
   pending_.clear();
   producer_id_ = -1;

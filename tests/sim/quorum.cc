@@ -63,16 +63,16 @@ void LeadersSeen::Look(Cluster& cluster) {
 void LeadersSeen::Note(const std::string& host, const raft::ElectionState& seen) {
   LeaderEpoch& newest = epochs_[host];
   if (seen.epoch < newest) {
-    violations_.push_back(fmt::format("{} is in metadata epoch {} and was in {} before", host,
+    violations_.push_back(fmt::format("the metadata epoch of {} decreased to {} from {}", host,
                                       seen.epoch.value(), newest.value()));
   }
   newest = std::max(newest, seen.epoch);
   if (seen.leader_id == kNoNode) return;
   const auto [known, fresh] = leaders_.try_emplace(seen.epoch, Leader{seen.leader_id, host});
   if (known->second.id == seen.leader_id) return;
-  violations_.push_back(fmt::format("metadata epoch {} is led by node {} says {}, by node {} says {}",
-                                    seen.epoch.value(), known->second.id.value(), known->second.seen_at,
-                                    seen.leader_id.value(), host));
+  violations_.push_back(fmt::format(
+      "metadata epoch {} has two leaders: node {} according to {}, and node {} according to {}",
+      seen.epoch.value(), known->second.id.value(), known->second.seen_at, seen.leader_id.value(), host));
 }
 
 std::vector<NodeSnapshots> ReadSnapshots(Cluster& cluster) {
@@ -106,12 +106,12 @@ std::string Difference(const std::vector<NodeSnapshots>& nodes) {
       reaches |= id && id->offset.value() >= node.log_start_offset;
       const auto [other, fresh] = known.try_emplace(name, std::pair(node.host, &records));
       if (*other->second.second == records) continue;
-      return fmt::format("snapshot {} of {} isn't that of {}: {}", name, node.host, other->second.first,
-                         Odd(records, *other->second.second));
+      return fmt::format("snapshot {} of {} differs from that of {}: {}", name, node.host,
+                         other->second.first, Odd(records, *other->second.second));
     }
     if (!reaches) {
-      return fmt::format("the metadata log of {} begins at {}, no snapshot reaches so far", node.host,
-                         node.log_start_offset);
+      return fmt::format("the metadata log of {} starts at {}, but no snapshot covers the earlier offsets",
+                         node.host, node.log_start_offset);
     }
   }
   return "";

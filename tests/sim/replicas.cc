@@ -46,10 +46,10 @@ namespace {
 using Batch = std::pair<const int64_t, std::string>;
 
 std::string HowDifferent(const Batch& one, const Batch& other) {
-  if (one.first != other.first) return fmt::format(" (there is a batch at {})", other.first);
+  if (one.first != other.first) return fmt::format(" (its next batch is at offset {})", other.first);
   const auto [a, b] =
       std::mismatch(one.second.begin(), one.second.end(), other.second.begin(), other.second.end());
-  return fmt::format(" (there it has {} bytes, not {}, and byte {} is another one)", other.second.size(),
+  return fmt::format(" (its batch has {} bytes instead of {}, and byte {} differs)", other.second.size(),
                      one.second.size(), a - one.second.begin());
 }
 
@@ -69,8 +69,8 @@ std::string Difference(const std::vector<ReplicaLog>& replicas, int64_t high_wat
       const bool b_ends = b == other.batches.end() || b->first >= high_watermark;
       if (a_ends && b_ends) break;
       if (!a_ends && !b_ends && a->first == b->first && a->second == b->second) continue;
-      return fmt::format("below the high watermark {} {} has at {} what {} hasn't{}", high_watermark,
-                         a_ends ? other.host : one.host, a_ends ? b->first : a->first,
+      return fmt::format("below the high watermark {}, {} has a batch at offset {} that {} does not have{}",
+                         high_watermark, a_ends ? other.host : one.host, a_ends ? b->first : a->first,
                          a_ends ? one.host : other.host, !a_ends && !b_ends ? HowDifferent(*a, *b) : "");
     }
   }

@@ -283,7 +283,7 @@ env::Task<void> Run::ReadCommitted(TopicPartition partition) {
   for (;;) {
     const bool found = co_await FindCoordinator(looker_.get(), "readers");
     if (!found) {
-      step_ = "looking for the coordinator";
+      step_ = "finding the coordinator";
       co_await env::Sleep(absl::Milliseconds(200));
       continue;
     }
@@ -293,7 +293,7 @@ env::Task<void> Run::ReadCommitted(TopicPartition partition) {
       history_.SawCommitted({"readers", partition}, *committed, asked_at, looker_->now());
       co_return;
     }
-    step_ = fmt::format("asking for the committed offset of {}: {}", ToString(partition),
+    step_ = fmt::format("fetching the committed offset of {}: {}", ToString(partition),
                         Message(committed.status()));
     co_await env::Sleep(absl::Milliseconds(200));
   }
@@ -309,7 +309,7 @@ env::Task<void> Run::LookAtEverything() {
     const auto differences = co_await CompareWithModel(looker_.get(), &model_);
     if (differences.ok() && differences->empty()) break;
     step_ = differences.ok() ? differences->front()
-                             : fmt::format("asking for metadata: {}", Message(differences.status()));
+                             : fmt::format("fetching metadata: {}", Message(differences.status()));
     co_await env::Sleep(absl::Milliseconds(200));
   }
   co_await AwaitVoters();
@@ -355,7 +355,7 @@ env::Task<void> Run::AskForQuorum() {
       metadata_high_watermark_ = partition.high_watermark;
       if (partition.error_code == 0 && metadata_high_watermark_ > 0) co_return;
     }
-    step_ = "asking for the quorum";
+    step_ = "describing the quorum";
     co_await env::Sleep(absl::Milliseconds(200));
   }
 }
@@ -365,7 +365,7 @@ bool Run::ReplicasHaveAll() {
   for (const auto& [partition, log] : history_.final_logs()) {
     const std::vector<ReplicaLog> replicas = ReadReplicas(cluster_, partition);
     if (AllReach(replicas, log.high_watermark)) continue;
-    step_ = fmt::format("waiting for the replicas of {} to have all below {}", ToString(partition),
+    step_ = fmt::format("waiting for the replicas of {} to reach offset {}", ToString(partition),
                         log.high_watermark);
     return false;
   }
@@ -373,7 +373,8 @@ bool Run::ReplicasHaveAll() {
 }
 
 bool Run::MetadataIsEverywhere() {
-  step_ = fmt::format("waiting for the metadata to be everywhere below {}", metadata_high_watermark_);
+  step_ =
+      fmt::format("waiting for the metadata logs of all nodes to reach offset {}", metadata_high_watermark_);
   const std::vector<ReplicaLog> logs = ReadReplicas(cluster_, kMetadataPartition);
   return logs.size() == cluster_.size() && AllReach(logs, metadata_high_watermark_);
 }
@@ -382,7 +383,8 @@ bool Run::MetadataIsEverywhere() {
 void Run::AwaitReplicas(const std::function<bool()>& complete) {
   const env::MonotonicTime end = world_.now() + kServedAgainWithin;
   while (!complete()) {
-    if (world_.now() >= end) return history_.Violation("not everything is replicated again: " + step_);
+    if (world_.now() >= end)
+      return history_.Violation("replication did not catch up after the faults ended: " + step_);
     world_.RunFor(absl::Milliseconds(200));
     cluster_.Tend();
   }
@@ -428,7 +430,7 @@ RunResult Run::Result(const Faults& faults) {
     for (const ReadRecord& record : log.records) result.trace = Fingerprint(result.trace, record.value);
   }
   result.summary = fmt::format(
-      "{} batches sent, {} acknowledged; {} records read, {} offsets committed; {} topics asked for; {} "
+      "{} batches sent, {} acknowledged; {} records read, {} offsets committed; {} topics requested; {} "
       "hostile requests; {} power cuts{}{}{}{}{}",
       history_.batches().size(), acknowledged, read, committed, model_.size(),
       hostile_client_ ? hostile_client_->requests_sent() : 0, history_.power_cuts().size(),
@@ -449,7 +451,7 @@ RunResult Run::Execute() {
   for (size_t i = 0; i < cluster_.size(); ++i) cluster_.Start(i);
   env::Spawn(*client(1).executors.front(), SetUp());
   if (!RunUntil([this] { return set_up_; }, kServedAgainWithin)) {
-    history_.Violation("a fresh cluster doesn't serve");
+    history_.Violation("the new cluster did not become available");
     return Result(faults);
   }
   StartWorkload();
@@ -468,15 +470,15 @@ RunResult Run::Execute() {
     if (!cluster_.running(i)) cluster_.Start(i);
   }
   if (!RunUntil([this] { return control_.running == 0; }, kServedAgainWithin))
-    history_.Violation(fmt::format("{} clients don't come to their end", control_.running));
+    history_.Violation(fmt::format("{} clients did not finish", control_.running));
   env::Spawn(*client(1).executors.front(), LookAtEverything());
   if (!RunUntil([this] { return looked_; }, kServedAgainWithin))
-    history_.Violation(fmt::format("not everything is served again: {}", step_));
+    history_.Violation(fmt::format("the cluster did not recover after the faults ended: {}", step_));
   CompareReplicas();
   CompareMetadata();
   if (cluster_.longest_stop() > kStoppedWithin) {
     history_.Violation(
-        fmt::format("a broker that was asked to end took {}", absl::FormatDuration(cluster_.longest_stop())));
+        fmt::format("a clean shutdown of a broker took {}", absl::FormatDuration(cluster_.longest_stop())));
   }
   return Result(faults);
 }

@@ -52,8 +52,8 @@ void Search(const Lack& lack, double most_seconds) {
   for (uint64_t seed = 1;; ++seed) {
     const RunResult result = RunSeed(seed, options, CalmMinutes::kNever);
     const double seconds = ProcessorSeconds() - began;
-    ASSERT_LT(seconds, most_seconds) << "nothing is found in time without " << lack.of << ", by " << seed
-                                     << " seeds";
+    ASSERT_LT(seconds, most_seconds) << "No violation was found in time without the rule " << lack.of
+                                     << " in " << seed << " seeds";
     if (result.violations.empty()) continue;
     fmt::print("found by seed {} after {:.1f} s: {}\n", seed, seconds, result.violations.front());
     return;
@@ -82,7 +82,8 @@ INSTANTIATE_TEST_SUITE_P(
 class RulesToBeFound : public RulesAreNeeded {};
 
 TEST_P(RulesToBeFound, SimulationDetectsDisabledRule) {
-  if (std::getenv("DOHLE_SIM_ALL_RULES") == nullptr) GTEST_SKIP() << "DOHLE_SIM_ALL_RULES=1 looks for it";
+  if (std::getenv("DOHLE_SIM_ALL_RULES") == nullptr)
+    GTEST_SKIP() << "Set DOHLE_SIM_ALL_RULES=1 to run this test.";
   Search(GetParam(), kMostSecondsOnDemand);
 }
 

@@ -169,7 +169,7 @@ class OtherShare {
     std::fclose(output_);
     int status = 0;
     ::waitpid(process_, &status, 0);
-    if (read != 3 || status != 0) share.failure += "the process of some seeds has died, see above";
+    if (read != 3 || status != 0) share.failure += "A worker process crashed. See the output above.";
     return share;
   }
 
@@ -194,8 +194,8 @@ void Search(const Extent& extent, int nodes, uint64_t jobs) {
     if (!share.failure.empty()) ADD_FAILURE() << share.failure;
   }
   fmt::print(
-      "{} nodes: {} seeds from {}, {:.0f} simulated s in {:.1f} s: {:.0f} a second, {:.0f} a second of a "
-      "core\n",
+      "{} nodes: {} seeds from {}, {:.0f} simulated s in {:.1f} s: {:.0f} per second, {:.0f} per "
+      "core-second\n",
       nodes, all.runs, extent.first, all.simulated_s, seconds, all.simulated_s / seconds,
       all.simulated_s / all.core_s);
 }
@@ -216,7 +216,7 @@ TEST_P(SimTest, ASeedIsARun) {
   for (const uint64_t seed : Seeds(1, 2, /*first=*/3)) {
     const uint64_t trace = RunOne(seed, nodes).trace;
     EXPECT_EQ(RunOne(seed, nodes).trace, trace) << "seed " << seed;
-    EXPECT_TRUE(traces.insert(trace).second) << "two seeds have the same trace";
+    EXPECT_TRUE(traces.insert(trace).second) << "Two seeds produced the same trace.";
   }
 }
 
@@ -230,20 +230,21 @@ TEST(SeedsThatFoundTest, FindNoViolations) {
     const char* bug;
   };
   for (const Found& found :
-       {Found{4, 20025, "a producer's third batch was taken after its first two had been refused"},
-        Found{3, 53015, "a broker ended cleanly before it heard of its registration, and counted as unclean"},
-        Found{6, 56210, "a broker led again in its old epoch before it was registered"},
-        Found{5, 55171, "a segment's lost tail was taken for a hole of compaction"},
-        Found{5, 75021, "a follower flushed without end what had been cut off"},
-        Found{1, 2529748032, "a time index that was torn with the power made retention delete new records"},
-        Found{1, 2000057, "a recovered tail was shown that wasn't on the disk"},
-        Found{4, 1000002, "nobody asked who leads when a new disk's replicas were known"},
+       {Found{4, 20025, "a producer's third batch was accepted after its first two had been rejected"},
+        Found{3, 53015,
+              "a broker that shut down cleanly before it saw its registration was treated as unclean"},
+        Found{6, 56210, "a broker resumed leadership in its old epoch before it had registered"},
+        Found{5, 55171, "a segment's lost tail was mistaken for a gap left by compaction"},
+        Found{5, 75021, "a follower flushed endlessly after its log had been truncated"},
+        Found{1, 2529748032, "a time index that was torn by a power cut made retention delete new records"},
+        Found{1, 2000057, "a recovered tail was exposed before it was durable"},
+        Found{4, 1000002, "no leader election ran when the replicas on a new disk became known"},
         Found{4, 3000007, "a replica that had been moved away stayed eligible"},
-        Found{3, 7100090, "a leader that had handed over judged producers by its old log"},
+        Found{3, 7100090, "a former leader validated producers against its outdated log"},
         Found{3, 1732957397,
-              "a reassignment left one replica in sync, the others with what was acknowledged went"},
-        Found{3, 1913064543, "a segment's log was missing after a power cut, its indexes weren't"},
-        Found{4, 1797612211, "a leader that had handed over told consumers that there is no such offset"}}) {
+              "a reassignment left one replica in sync and removed those with acknowledged records"},
+        Found{3, 1913064543, "a segment's log file was missing after a power cut, but its indexes remained"},
+        Found{4, 1797612211, "a former leader told consumers that a valid offset was out of range"}}) {
     // These seeds were found without quiet periods, which would change the sequence of random numbers.
     const RunResult result = RunOne(found.seed, found.nodes, CalmMinutes::kNever);
     for (const std::string& violation : result.violations) {

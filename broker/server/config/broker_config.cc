@@ -150,8 +150,8 @@ void CheckSizes(const EffectiveValues& v, Mistakes& errors) {
   const std::string codec = "offsets.topic.compression.codec";
   if (v.Int(codec) < 0 || v.Int(codec) > 4) {
     errors.push_back({{codec},
-                      fmt::format("Invalid value {} for configuration {}: it is 0 (none), 1 (gzip), 2 "
-                                  "(snappy), 3 (lz4) or 4 (zstd)",
+                      fmt::format("Invalid value {} for configuration {}: the value must be 0 (none), 1 "
+                                  "(gzip), 2 (snappy), 3 (lz4) or 4 (zstd)",
                                   v.Int(codec), codec)});
   }
   const int64_t threads = std::max<int64_t>(1, v.Int("log.cleaner.threads"));
@@ -215,7 +215,7 @@ void CheckNodeAndQuorum(const EffectiveValues& v, const BrokerConfig& config, Mi
         "role.");
   }
   if (!config.controller_role && voters.empty() && config.quorum.bootstrap_servers.empty()) {
-    fail("process.roles=broker needs a quorum to join: set controller.quorum.bootstrap.servers");
+    fail("A node with process.roles=broker needs a quorum to join. Set controller.quorum.bootstrap.servers.");
   }
 }
 
@@ -227,9 +227,10 @@ void ReadConnectionOverrides(const EffectiveValues& v, NetworkConfig& network, M
     const auto count =
         colon == std::string::npos ? std::nullopt : ParseJavaInt(JavaTrim(entry.substr(colon + 1)));
     if (!count) {
-      errors.push_back({{key},
-                        fmt::format("Invalid value {} for configuration {}: entries have the form host:count",
-                                    entry, key)});
+      errors.push_back(
+          {{key},
+           fmt::format("Invalid value {} for configuration {}: each entry must have the form host:count",
+                       entry, key)});
     } else if (const auto address = AddressOf(entry)) {
       network.max_connections_per_ip_overrides[*address] = std::max(0, *count);
     }

@@ -127,14 +127,14 @@ TEST(BrokerConfig, RejectsInconsistentListeners) {
   EXPECT_EQ(Refusal(Combined()), "accepted");
   EXPECT_THAT(with("inter.broker.listener.name", "CONTROLLER"), HasSubstr("must be a listener name defined"));
   EXPECT_THAT(with("listeners", "PLAINTEXT://:9092"), HasSubstr("controller.listener.names must contain"));
-  EXPECT_THAT(with("listeners", "PLAINTEXT://:port"), HasSubstr("the port is 0 to 65535"));
-  EXPECT_THAT(with("listeners", "PLAINTEXT://:70000"), HasSubstr("the port is 0 to 65535"));
+  EXPECT_THAT(with("listeners", "PLAINTEXT://:port"), HasSubstr("the port must be between 0 and 65535"));
+  EXPECT_THAT(with("listeners", "PLAINTEXT://:70000"), HasSubstr("the port must be between 0 and 65535"));
   EXPECT_THAT(with("listeners", "OTHER://:1"),
               HasSubstr("no security protocol is defined for listener OTHER"));
   EXPECT_THAT(with("controller.quorum.voters", "3@0.0.0.0:9093"), HasSubstr("cannot use the address"));
   EXPECT_THAT(with("advertised.listeners", "PLAINTEXT://0.0.0.0:9092"), HasSubstr("cannot use the address"));
   EXPECT_THAT(with("listener.security.protocol.map", "PLAINTEXT:SASL_SSL,INTERNAL:PLAINTEXT,CONTROLLER:SSL"),
-              HasSubstr("uses SASL_SSL, which is not served"));
+              HasSubstr("uses SASL_SSL, but only PLAINTEXT is supported"));
   EXPECT_THAT(with("listener.name.internal.max.connections", "x"),
               HasSubstr("listener.name.internal.max.connections: Invalid value x"));
 }
@@ -143,7 +143,7 @@ TEST(BrokerConfig, RejectsUnsupportedSettings) {
   EXPECT_THAT(Refusal({{"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}}),
               HasSubstr("cannot be honoured"));
   EXPECT_THAT(Refusal({{"remote.log.storage.system.enable", "true"}}),
-              HasSubstr("Tiered storage is not served"));
+              HasSubstr("Tiered storage is not supported"));
   EXPECT_EQ(Refusal({{"remote.log.storage.system.enable", " FALSE"}}), "accepted");
   EXPECT_THAT(Refusal({{"replica.selector.class", "a.b.C"}}), HasSubstr("replica.selector.class=a.b.C"));
   EXPECT_EQ(Refusal({{"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}}),

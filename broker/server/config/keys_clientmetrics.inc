@@ -3,6 +3,6 @@
 {"interval.ms", kInt, "300000", kMedium, kDynamic, Any(), kAccepted, kPublic,
  "How often clients push their metrics."},
 {"match", kList, "", kMedium, kDynamic, ListOf("", kMayBeEmpty), kAccepted, kPublic,
- "The clients that are asked, as name=regular expression."},
+ "The clients to which the subscription applies, as name=regular expression."},
 {"metrics", kList, "", kMedium, kDynamic, ListOf("", kMayBeEmpty), kAccepted, kPublic,
- "The metrics that clients push, by prefix; * stands for all."},
+ "The name prefixes of the metrics that clients push, or * for all metrics."},

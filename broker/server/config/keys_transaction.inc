@@ -1,9 +1,9 @@
 // Apache Kafka's broker keys for transactions and idempotent producers.
 // This file is included by config_def.cc, whose struct Line defines the columns.
 {"producer.id.expiration.ms", kInt, "86400000", kLow, kClusterWide, AtLeast("1"), kHonoured, kPublic,
- "How long the state of a silent producer is kept."},
+ "How long the state of an inactive producer is kept."},
 {"producer.id.expiration.check.interval.ms", kInt, "600000", kLow, kReadOnly, AtLeast("1"), kHonoured, kInternal,
- "How often expired producers are looked for."},
+ "How often the broker checks for expired producers."},
 {"transaction.max.timeout.ms", kInt, "900000", kHigh, kReadOnly, AtLeast("1"), kAccepted, kPublic,
  "This setting has no effect, because Dohle does not support transactions."},
 {"transactional.id.expiration.ms", kInt, "604800000", kHigh, kReadOnly, AtLeast("1"), kAccepted, kPublic,
@@ -15,9 +15,9 @@
 {"transaction.partition.verification.enable", kBoolean, "true", kLow, kClusterWide, Any(), kAccepted, kPublic,
  "This setting has no effect, because Dohle does not support transactions."},
 {"transaction.two.phase.commit.enable", kBoolean, "false", kLow, kReadOnly, Any(), kRefused, kPublic,
- "Two-phase commit is not served."},
+ "Two-phase commit is not supported."},
 {"transaction.state.log.load.buffer.size", kInt, "5242880", kHigh, kReadOnly, AtLeast("1"), kAccepted, kPublic,
- "Accepted without effect: the transaction topic is read in pieces of its own size."},
+ "This setting has no effect, because Dohle does not support transactions."},
 {"transaction.state.log.min.isr", kInt, "2", kHigh, kReadOnly, AtLeast("1"), kAccepted, kPublic,
  "This setting has no effect, because Dohle does not support transactions."},
 {"transaction.state.log.num.partitions", kInt, "50", kHigh, kReadOnly, AtLeast("1"), kAccepted, kPublic,

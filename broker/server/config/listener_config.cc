@@ -44,11 +44,10 @@ StatusOr<ProtocolMap> ParseProtocolMap(const EffectiveValues& values,
     const std::string protocol = colon == std::string::npos ? "" : Upper(JavaTrim(entry.substr(colon + 1)));
     const auto known = ProtocolNamed(protocol);
     if (!known) {
-      return MakeStatus(
-          StatusCode::kInvalidArgument,
-          "Invalid value {} for configuration {}: entries have the form NAME:PROTOCOL, with one "
-          "of the protocols PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL",
-          entry, kKey);
+      return MakeStatus(StatusCode::kInvalidArgument,
+                        "Invalid value {} for configuration {}: each entry must have the form NAME:PROTOCOL, "
+                        "where PROTOCOL is PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
+                        entry, kKey);
     }
     map[Upper(JavaTrim(entry.substr(0, colon)))] = *known;
   }
@@ -68,7 +67,7 @@ StatusOr<ListenerConfig> ParseListener(std::string_view key, std::string_view te
   const size_t scheme = text.find("://");
   const size_t colon = text.rfind(':');
   if (scheme == std::string_view::npos || scheme == 0 || colon <= scheme) {
-    return refuse("a listener has the form NAME://host:port");
+    return refuse("a listener must have the form NAME://host:port");
   }
   ListenerConfig listener;
   listener.name = Upper(text.substr(0, scheme));
@@ -78,7 +77,8 @@ StatusOr<ListenerConfig> ParseListener(std::string_view key, std::string_view te
   listener.endpoint.host = std::string(host);
   const std::string_view port = text.substr(colon + 1);
   const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), listener.endpoint.port);
-  if (error != std::errc() || end != port.data() + port.size()) return refuse("the port is 0 to 65535");
+  if (error != std::errc() || end != port.data() + port.size())
+    return refuse("the port must be between 0 and 65535");
   const auto protocol = map.find(listener.name);
   if (protocol == map.end()) {
     return refuse(
@@ -88,7 +88,7 @@ StatusOr<ListenerConfig> ParseListener(std::string_view key, std::string_view te
   }
   listener.protocol = protocol->second;
   if (listener.protocol != SecurityProtocol::kPlaintext) {
-    return refuse(fmt::format("listener {} uses {}, which is not served; only PLAINTEXT is", listener.name,
+    return refuse(fmt::format("listener {} uses {}, but only PLAINTEXT is supported", listener.name,
                               Name(listener.protocol)));
   }
   return listener;
@@ -102,8 +102,8 @@ StatusOr<std::vector<ListenerConfig>> ParseListenerList(const EffectiveValues& v
     for (const ListenerConfig& other : listeners) {
       if (other.name == listener.name) {
         return MakeStatus(StatusCode::kInvalidArgument,
-                          "Invalid value for configuration {}: each listener must have a different name, {} "
-                          "comes twice",
+                          "Invalid value for configuration {}: each listener must have a different name, but "
+                          "{} is listed more than once",
                           key, listener.name);
       }
     }
@@ -231,9 +231,9 @@ StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const No
   }
   const bool alone = roles.standalone && roles.broker;
   if (config.controller_listener_names.empty() && !alone) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "controller.listener.names must contain at least one value, as the quorum has more "
-                      "members than this node");
+    return MakeStatus(
+        StatusCode::kInvalidArgument,
+        "controller.listener.names must contain at least one value, because the quorum includes other nodes");
   }
   DOHLE_ASSIGN_OR_RETURN(const ProtocolMap map, ParseProtocolMap(values, config.controller_listener_names));
   DOHLE_ASSIGN_OR_RETURN(auto listeners, ParseListenerList(values, "listeners", map));
@@ -244,15 +244,16 @@ StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const No
     const bool controller = Contains(config.controller_listener_names, listener.name);
     if (controller && !roles.controller) {
       return MakeStatus(StatusCode::kInvalidArgument,
-                        "The listeners must not name {}, a controller listener, as process.roles has no "
-                        "controller",
+                        "listeners must not include the controller listener {}, because process.roles does "
+                        "not include controller",
                         listener.name);
     }
     if (!controller && !roles.broker) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "The listeners config must only contain KRaft controller listeners from "
-                        "controller.listener.names when process.roles=controller; {} is none",
-                        listener.name);
+      return MakeStatus(
+          StatusCode::kInvalidArgument,
+          "The listeners config must only contain KRaft controller listeners from controller.listener.names "
+          "when process.roles=controller; {} is not a controller listener",
+          listener.name);
     }
     (controller ? config.controller : config.broker).push_back(std::move(listener));
   }
@@ -263,7 +264,8 @@ StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const No
         "configuration when running the KRaft controller role");
   }
   if (roles.broker && config.broker.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "the listeners must name one that is not a controller's");
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "listeners must include at least one listener that is not a controller listener");
   }
   DOHLE_RETURN_IF_ERROR(ReadAdvertised(values, map, config));
   ReplaceControllerWildcards(values, config);

@@ -140,7 +140,7 @@ PropertyLine ParseLogicalLine(std::string_view line, int number) {
   if (!rest.empty() && (rest.front() == '=' || rest.front() == ':')) rest = SkipBlanks(rest.substr(1));
   auto key = Unescape(line.substr(0, end));
   auto value = Unescape(rest);
-  if (!key || !value) return {number, "", "", "malformed \\uxxxx escape; it takes four hexadecimal digits"};
+  if (!key || !value) return {number, "", "", "malformed \\uxxxx escape; expected four hexadecimal digits"};
   return {number, std::move(*key), std::move(*value), ""};
 }
 
@@ -148,8 +148,9 @@ PropertyLine ParseLogicalLine(std::string_view line, int number) {
 
 StatusOr<std::vector<PropertyLine>> ParsePropertyLines(std::string_view text) {
   if (text.size() > kMaxPropertiesBytes) {
-    return MakeStatus(StatusCode::kInvalidArgument, "the file has {} bytes, more than the {} that are read",
-                      text.size(), kMaxPropertiesBytes);
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "the file has {} bytes, which exceeds the limit of {} bytes", text.size(),
+                      kMaxPropertiesBytes);
   }
   // Some editors write a byte order mark. As a part of the first key, it would disable that setting.
   constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";

@@ -52,7 +52,7 @@ TEST(Properties, LastValueOfRepeatedKeyIsUsed) {
 TEST(Properties, MalformedUnicodeNamesTheLine) {
   const auto parsed = ParseProperties("a=1\n\nb=\\u12G4\n");
   ASSERT_FALSE(parsed.ok());
-  EXPECT_EQ(Message(parsed.status()), "line 3: malformed \\uxxxx escape; it takes four hexadecimal digits");
+  EXPECT_EQ(Message(parsed.status()), "line 3: malformed \\uxxxx escape; expected four hexadecimal digits");
 }
 
 TEST(Properties, RejectsOversizedFile) {

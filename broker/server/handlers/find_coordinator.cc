@@ -106,10 +106,9 @@ env::Task<FindCoordinatorResponse> FindCoordinatorHandler::Handle(RequestContext
       answer.key = key;
       const bool known = request.key_type == kTransactionKey || request.key_type == kShareKey;
       Refuse(ErrorCode::kInvalidRequest,
-             known ? fmt::format(
-                         "This broker has no coordinator of type {}: transactions and share groups aren't "
-                         "served.",
-                         request.key_type)
+             known ? fmt::format("This broker has no coordinator of type {}, because it does not support "
+                                 "transactions or share groups.",
+                                 request.key_type)
                    : std::string(kInvalidRequestSentence),
              &answer);
       answers.push_back(std::move(answer));

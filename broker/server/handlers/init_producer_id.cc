@@ -16,7 +16,9 @@ env::Task<kafka::InitProducerIdResponse> InitProducerIdHandler::Handle(
   response.producer_epoch = -1;
   if (request.transactional_id) {
     // Dohle does not support transactions. The error is not retriable, so that the client fails immediately.
-    log::LimitedWarning("server", "{} asked for a transactional producer ({}): transactions aren't served",
+    log::LimitedWarning("server",
+                        "The client at {} requested a producer id for the transactional id {}, but "
+                        "transactions are not supported.",
                         context.connection.client_host, request.transactional_id->view());
     response.error_code = Code(kafka::ErrorCode::kInvalidRequest);
     co_return response;

@@ -164,7 +164,7 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
   }
   storage::ValidationResult& valid = *validation;
   if (!valid.ok()) {
-    log::Debug("server", "records of {} for {} are refused: {}", context.connection.client_host,
+    log::Debug("server", "Rejected records from {} for partition {}: {}", context.connection.client_host,
                ToString(partition->name()), valid.message);
     if (valid.log_start_is_answered) {
       answer.log_start_offset = (co_await partition->Summarize()).log_start_offset.value();
@@ -183,8 +183,8 @@ env::Task<Answer> AppendOne(RequestContext& context, std::shared_ptr<replica::Pa
   replica::Appended& result = *appended;
   if (result.rejection != AppendRejection::kNone) {
     if (progress.MayExplainRejection()) {
-      log::LimitedInfo("server", "records of {} for {} are refused: {}", context.connection.client_host,
-                       ToString(partition->name()), result.rejection_reason);
+      log::LimitedInfo("server", "Rejected records from {} for partition {}: {}",
+                       context.connection.client_host, ToString(partition->name()), result.rejection_reason);
     }
     // Like Apache Kafka, the response includes the log start offset but not the reason.
     answer.log_start_offset = result.log_start_offset.value();
@@ -321,7 +321,7 @@ env::Task<ProduceResponse> ProduceHandler::Handle(RequestContext& context, const
       co_return RefuseAll(context, request, ErrorCode::kTransactionalIdAuthorizationFailed, "");
     }
     co_return RefuseAll(context, request, ErrorCode::kInvalidTxnState,
-                        "This broker doesn't serve transactions");
+                        "This broker does not support transactions.");
   }
   ProduceProgress progress(context);
   env::TimeSlice slice;

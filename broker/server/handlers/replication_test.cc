@@ -25,7 +25,7 @@ TEST_F(ReplicationHandlersTest, ProducesOfOneConnectionWaitForReplicasTogether) 
   auto first = Produce(1);
   Settle();
   EXPECT_FALSE(first->response);
-  EXPECT_TRUE(first->context->next_allowed()) << "the next request may be appended behind it";
+  EXPECT_TRUE(first->context->next_allowed()) << "The next request may be appended after this one.";
   auto second = Produce(2);
   Settle();
   EXPECT_FALSE(second->response);
@@ -34,7 +34,7 @@ TEST_F(ReplicationHandlersTest, ProducesOfOneConnectionWaitForReplicasTogether) 
   Fetch(NewFollowerFetch(2, 3));
   EXPECT_FALSE(first->response);
   Fetch(NewFollowerFetch(3, 3));
-  ASSERT_TRUE(first->response && second->response) << "one fetch answers both";
+  ASSERT_TRUE(first->response && second->response) << "One fetch completes both requests.";
   EXPECT_EQ(services_.waiting().produces, 0);
   EXPECT_EQ(Only(*first).error_code, 0);
   EXPECT_EQ(Only(*first).base_offset, 0);
@@ -96,7 +96,7 @@ TEST_F(ReplicationHandlersTest, AnIsrBelowTheMinimumRefusesAcksAll) {
   ASSERT_TRUE(done && all->response && one->response);
   EXPECT_EQ(Only(*all).error_code, Code(ErrorCode::kNotEnoughReplicas));
   EXPECT_EQ(Only(*one).error_code, 0);
-  EXPECT_EQ(Only(*one).base_offset, 0) << "the refused one wasn't appended";
+  EXPECT_EQ(Only(*one).base_offset, 0) << "The rejected batch was not appended.";
 }
 
 // Further appends cannot enlarge a response that partition_max_bytes has already cut off.
@@ -113,7 +113,7 @@ TEST_F(ReplicationHandlersTest, FetchLimitedByMaxBytesDoesNotWaitForMinBytes) {
   const auto first = behind(0);
   ASSERT_TRUE(first->response);
   EXPECT_GT(Only(*first).records->size(), 0U);
-  EXPECT_FALSE(behind(40)->response) << "behind the last batch there is nothing yet";
+  EXPECT_FALSE(behind(40)->response) << "There are no records after the last batch yet.";
 }
 
 TEST_F(ReplicationHandlersTest, DeleteRecordsProcessesPartitionsConcurrently) {
@@ -127,8 +127,9 @@ TEST_F(ReplicationHandlersTest, DeleteRecordsProcessesPartitionsConcurrently) {
   for (const int64_t offset : {1, 2}) topic.partitions.emplace_back().offset = offset;
   Begin<DeleteRecordsHandler>(call, 2);
   Settle();
-  EXPECT_FALSE(call->response) << "the followers haven't heard of it";
-  EXPECT_EQ(Only(*Fetch(NewFetch(3))).log_start_offset, 2) << "the second didn't wait for the first";
+  EXPECT_FALSE(call->response) << "The followers have not seen the new log start offset.";
+  EXPECT_EQ(Only(*Fetch(NewFetch(3))).log_start_offset, 2)
+      << "The second request did not wait for the first.";
 }
 
 TEST_F(ReplicationHandlersTest, AFollowersLongPollEndsWithTheNextAppend) {
@@ -181,7 +182,7 @@ TEST_F(ReplicationHandlersTest, FollowersFetchInSessions) {
   empty->request.session_epoch = 2;
   Fetch(empty);
   ASSERT_TRUE(empty->response);
-  ASSERT_EQ(empty->response->responses.size(), 1u) << "the high watermark is news";
+  ASSERT_EQ(empty->response->responses.size(), 1u) << "The high watermark has changed.";
   EXPECT_EQ(Only(*empty).high_watermark, 1);
 }
 
@@ -210,7 +211,7 @@ TEST_F(ReplicationHandlersTest, IdleFollowerSessionPartitionWakesOnChange) {
   EXPECT_GT(Only(*waiting).records->size(), 0U);
 
   waiting = ask_on(10'000);
-  ASSERT_TRUE(waiting->response) << "it hasn't taken the records: here they are again";
+  ASSERT_TRUE(waiting->response) << "The follower did not append the records, so they are sent again.";
   EXPECT_GT(Only(*waiting).records->size(), 0U);
   auto taken = NewFollowerFetch(2, 1, 10'000);
   taken->request.session_id = open->response->session_id;
@@ -219,7 +220,7 @@ TEST_F(ReplicationHandlersTest, IdleFollowerSessionPartitionWakesOnChange) {
   EXPECT_FALSE(taken->response);
   Elect(NodeId(2), {1, 2, 3}, 1, 1);
   Settle();
-  ASSERT_TRUE(taken->response) << "another one leads";
+  ASSERT_TRUE(taken->response) << "Another broker is now the leader.";
   EXPECT_EQ(Only(*taken).error_code, Code(ErrorCode::kFencedLeaderEpoch));
 }
 
@@ -239,7 +240,7 @@ TEST_F(ReplicationHandlersTest, IdleConsumerSessionPartitionWakesOnCommit) {
   auto waiting = ask_on(std::nullopt);
   Produce(1, 1);
   Settle();
-  EXPECT_FALSE(waiting->response) << "the followers don't have it";
+  EXPECT_FALSE(waiting->response) << "The followers have not replicated the record.";
   for (const int32_t follower : {2, 3}) Fetch(NewFollowerFetch(follower, 1));
   ASSERT_TRUE(waiting->response);
   EXPECT_GT(Only(*waiting).records->size(), 0U);
@@ -254,7 +255,7 @@ TEST_F(ReplicationHandlersTest, IdleConsumerSessionPartitionWakesOnCommit) {
   waiting = ask_on(2);
   Elect(NodeId(2), {1, 2, 3}, 1, 1);
   Settle();
-  ASSERT_TRUE(waiting->response) << "another one leads";
+  ASSERT_TRUE(waiting->response) << "Another broker is now the leader.";
   EXPECT_EQ(Only(*waiting).error_code, Code(ErrorCode::kFencedLeaderEpoch));
 }
 
@@ -333,11 +334,11 @@ TEST_F(ReplicationHandlersTest, AConsumerIsSentToTheReplicaInItsRack) {
     return Fetch(std::move(call));
   };
   auto near = from_rack("rack-2");
-  ASSERT_TRUE(near->response) << "at once";
+  ASSERT_TRUE(near->response) << "The response is immediate.";
   EXPECT_EQ(Only(*near).preferred_read_replica, 2);
   EXPECT_EQ(Only(*near).error_code, 0);
-  EXPECT_FALSE(from_rack("rack-3")->response) << "it doesn't have the offset";
-  EXPECT_FALSE(from_rack("rack-1")->response) << "the leader";
+  EXPECT_FALSE(from_rack("rack-3")->response) << "The replica in this rack does not have the offset.";
+  EXPECT_FALSE(from_rack("rack-1")->response) << "The leader is in this rack.";
   EXPECT_FALSE(from_rack("")->response);
 }
 

@@ -104,7 +104,7 @@ TEST_F(ServedReplicationTest, WaitingProducesFreeMemoryForFollowerFetches) {
   for (const auto& produce : produces) {
     ASSERT_TRUE(produce->has_value());
     const auto& topic = (*produce)->message.responses.front();
-    EXPECT_EQ(topic.name.view(), "t") << "the request that had it is gone";
+    EXPECT_EQ(topic.name.view(), "t") << "The name must outlive the request that contained it.";
     EXPECT_EQ(topic.partition_responses.front().error_code, 0);
   }
   EXPECT_EQ(server_->request_bytes_in_memory(), 0u);

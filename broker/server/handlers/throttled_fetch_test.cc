@@ -56,9 +56,9 @@ TEST_F(ThrottledFetchTest, OutOfSyncFollowerIsLimitedToLeaderRate) {
   const env::MonotonicTime began = env_.clock.Now();
   const int fetches = CopyUpTo(kBatches);
   const absl::Duration took = env_.clock.Now() - began;
-  EXPECT_GE(took, absl::Seconds(28)) << "a second may be made up for";
+  EXPECT_GE(took, absl::Seconds(28)) << "The throttle allows a burst of one second.";
   EXPECT_LE(took, absl::Seconds(31));
-  EXPECT_LE(fetches, kBatches * 2) << "it waits instead of asking in vain";
+  EXPECT_LE(fetches, kBatches * 2) << "A throttled fetch waits instead of returning empty.";
   Throttle(std::nullopt);
   const env::MonotonicTime again = env_.clock.Now();
   CopyUpTo(kBatches);
@@ -72,7 +72,7 @@ TEST_F(ThrottledFetchTest, InSyncFollowerIsNeitherThrottledNorCounted) {
   Settle();
   auto copied = Fetch(NewFollowerFetch(3, 0));
   ASSERT_TRUE(copied->response);
-  EXPECT_GT(Only(*copied).records->size(), 0u) << "what is copied is paid for afterwards";
+  EXPECT_GT(Only(*copied).records->size(), 0u) << "Copied bytes are charged to the throttle afterwards.";
   const int64_t free_at_ms = services_.leader_quota().free_at_ms();
   EXPECT_GT(free_at_ms, 0);
   Produce(1, 1);
@@ -95,7 +95,7 @@ TEST_F(ThrottledFetchTest, ThrottledFollowerIsNotWokenByAppends) {
   Settle();
   Fetch(NewFollowerFetch(3, 0));
   auto waiting = Fetch(NewFollowerFetch(3, 1, 10'000));
-  EXPECT_FALSE(waiting->response) << "it is at the end, but its share is used up";
+  EXPECT_FALSE(waiting->response) << "The follower is at the log end, but its quota is used up.";
   Produce(1, 1);
   Fetch(NewFollowerFetch(2, 2));  // This fetch commits the new record.
   EXPECT_FALSE(waiting->response);

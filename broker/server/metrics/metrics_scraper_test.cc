@@ -144,7 +144,7 @@ TEST_F(MetricsScraperTest, ServesTheWholeCatalogue) {
   for (std::string line; std::getline(text, line);) {
     if (!line.starts_with("# TYPE ")) continue;
     const std::string name = line.substr(7, line.rfind(' ') - 7);
-    EXPECT_TRUE(families.insert(name).second) << name << " comes twice";
+    EXPECT_TRUE(families.insert(name).second) << name << " appears twice";
   }
   for (const MetricInfo& info : MetricCatalogue()) {
     if (info.name.starts_with("kafka_server_kafkaserver_linux_disk")) continue;  // Some kernels lack these.
@@ -178,14 +178,14 @@ TEST_F(MetricsScraperTest, EverySampleBelongsToTheFamilyBefore) {
     std::smatch match;
     ASSERT_TRUE(std::regex_match(line, match, sample)) << line;
     EXPECT_EQ(match[1], family);
-    EXPECT_TRUE(series.insert(line.substr(0, line.rfind(' '))).second) << line << " comes twice";
+    EXPECT_TRUE(series.insert(line.substr(0, line.rfind(' '))).second) << line << " appears twice";
   }
   EXPECT_GT(series.size(), 100u);
 }
 
 // The limits apply to processor time. They are far above the usual values, so that a slow machine passes.
 TEST_F(MetricsScraperTest, CountingAndScrapingAreFast) {
-  if (kSanitized) GTEST_SKIP() << "sanitizers take most of the time";
+  if (kSanitized) GTEST_SKIP() << "Sanitizers dominate the measured time.";
   const metrics::Counter counter = registry_.AddCounter("a_total", "A.");
   constexpr int kRounds = 20;
   constexpr int kTimes = 100000;
@@ -199,7 +199,7 @@ TEST_F(MetricsScraperTest, CountingAndScrapingAreFast) {
   const double start_s = ProcessorSeconds();
   const std::string text = Scrape(10000);
   const double scraping_ms = (ProcessorSeconds() - start_s) * 1e3;
-  std::cout << counting_ns << " ns an increment; 10,000 partitions in " << scraping_ms << " ms, "
+  std::cout << counting_ns << " ns per increment; 10,000 partitions in " << scraping_ms << " ms, "
             << text.size() << " bytes\n";
   EXPECT_LT(counting_ns, 50);
   EXPECT_LT(scraping_ms, 5000);

@@ -47,7 +47,7 @@ TEST(RequestMetricsTable, CountsRequestsErrorsAndTimes) {
        }) {
     EXPECT_THAT(text, HasSubstr(sample));
   }
-  EXPECT_THAT(text, Not(HasSubstr("Heartbeat"))) << "nobody asked for it";
+  EXPECT_THAT(text, Not(HasSubstr("Heartbeat"))) << "No Heartbeat request was received.";
 }
 
 TEST(RequestMetricsTable, CountsFetchesAlsoByFollowerAndConsumer) {

@@ -69,9 +69,9 @@ std::string_view Advice(int error) {
     case ENFILE:
       return "; raise the system's limit of open files (fs.file-max)";
     case EROFS:
-      return "; the file system is mounted read-only: look for disk errors in the kernel log";
+      return "; the file system is mounted read-only, so check the kernel log for disk errors";
     case EIO:
-      return "; the device may be failing: look in the kernel log";
+      return "; the device may be failing, so check the kernel log";
     case EADDRINUSE:
       return "; stop the program that holds the port, or configure another port";
     default:

@@ -26,7 +26,7 @@ Task<NameLookups::Addresses> NameLookups::Find(Endpoint endpoint, absl::Duration
   }
   std::optional<Addresses> addresses = co_await waiter->WaitFor(timeout);
   if (!addresses)
-    co_return MakeStatus(StatusCode::kDeadlineExceeded, "{} isn't resolved in time", endpoint.host);
+    co_return MakeStatus(StatusCode::kDeadlineExceeded, "timed out resolving {}", endpoint.host);
   co_return *std::move(addresses);
 }
 

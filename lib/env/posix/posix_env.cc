@@ -70,7 +70,7 @@ void RaiseOpenFileLimit() {
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == limit.rlim_max) return;
   limit.rlim_cur = limit.rlim_max;
   if (::setrlimit(RLIMIT_NOFILE, &limit) != 0)
-    log::Warning("env", "cannot raise the limit of open files to {}", limit.rlim_max);
+    log::Warning("env", "Cannot raise the limit of open files to {}.", limit.rlim_max);
 }
 
 }  // namespace
@@ -176,7 +176,7 @@ Status BecomeProgram(const std::vector<std::string>& argv) {
   for (const std::string& argument : argv) arguments.push_back(const_cast<char*>(argument.c_str()));
   arguments.push_back(nullptr);
   ::execvp(arguments[0], arguments.data());
-  return MakeStatus(StatusCode::kNotFound, "{} can't be run: {}", argv[0], std::strerror(errno));
+  return MakeStatus(StatusCode::kNotFound, "cannot run {}: {}", argv[0], std::strerror(errno));
 }
 
 }  // namespace dohle::env

@@ -127,7 +127,7 @@ TEST(PosixEnv, UnresponsiveNameServerDoesNotBlockIoThreads) {
   answer.set_value();
   ran.wait();
   for (auto& dial : dials) EXPECT_EQ(dial.get_future().get().code(), StatusCode::kUnavailable);
-  EXPECT_EQ(lookups, 8) << "one at a time for each name";
+  EXPECT_EQ(lookups, 8) << "Only one lookup per name runs at a time.";
 }
 
 TEST(PosixEnv, UnresponsiveNameServerDoesNotDelayShutdown) {

@@ -187,7 +187,8 @@ StatusOr<std::unique_ptr<FileLock>> PosixFileSystem::Lock(const std::string& pat
   const std::lock_guard<std::mutex> guard(table.mutex);
   const auto held = [&] {
     return MakeStatus(StatusCode::kFailedPrecondition,
-                      "{} is held by another broker: stop it, or configure another directory", path);
+                      "{} is locked by another broker; stop that broker, or configure another directory",
+                      path);
   };
   if (const auto identity = IdentityOf(path); identity && table.held.contains(*identity)) return held();
   UniqueFd fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode));
@@ -208,7 +209,7 @@ StatusOr<std::unique_ptr<FileLock>> PosixFileSystem::Lock(const std::string& pat
 
 StatusOr<SpaceInfo> PosixFileSystem::Space(const std::string& path) {
   struct statvfs info{};
-  if (::statvfs(path.c_str(), &info) != 0) return ErrnoStatus(errno, "look at the space of", path);
+  if (::statvfs(path.c_str(), &info) != 0) return ErrnoStatus(errno, "determine the free space of", path);
   return SpaceInfo{uint64_t{info.f_blocks} * info.f_frsize, uint64_t{info.f_bavail} * info.f_frsize};
 }
 

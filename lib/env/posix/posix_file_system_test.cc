@@ -60,7 +60,8 @@ TEST_F(PosixFileSystemTest, WritesGatheredAndReadsBack) {
     ASSERT_TRUE(cached.ok())
         << cached.status();  // The bytes were just written, so they are in the page cache.
     EXPECT_EQ(buffer.substr(0, 3), "one");
-    EXPECT_TRUE(absl::IsUnavailable(file->ReadAtIfCached(13, buffer.data(), 3).status())) << "the end";
+    EXPECT_TRUE(absl::IsUnavailable(file->ReadAtIfCached(13, buffer.data(), 3).status()))
+        << "The read is at the end of the file.";
   }
   ASSERT_TRUE(file->Truncate(5).ok());
   EXPECT_EQ(*file->Size(), 5u);

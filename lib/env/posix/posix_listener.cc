@@ -111,7 +111,7 @@ class PosixListener::Acceptor final : public std::enable_shared_from_this<Accept
     const MonotonicTime now = home().clock().Now();
     if (warned_ == MonotonicTime() || now - warned_ >= kBetweenWarnings) {
       warned_ = now;
-      log::Warning("env", "{}; clients wait, and it is tried again every {} ms",
+      log::Warning("env", "New clients must wait: {}. Retrying every {} ms.",
                    Message(ErrnoStatus(error, "accept connections on", ToString(local_))),
                    absl::ToInt64Milliseconds(kPause));
     }

@@ -194,7 +194,7 @@ void KeepEndsOfChildren() { ::signal(SIGCHLD, SIG_DFL); }
 StatusOr<std::unique_ptr<Process>> PosixProcessLauncher::Launch(Executor& executor, const ProcessSpec& spec) {
   auto* loop = dynamic_cast<EventLoop*>(&executor);
   DOHLE_CHECK(loop != nullptr && Executor::Current() == &executor);
-  if (spec.argv.empty()) return MakeStatus(StatusCode::kInvalidArgument, "there is no program to run");
+  if (spec.argv.empty()) return MakeStatus(StatusCode::kInvalidArgument, "the command is empty");
   KeepEndsOfChildren();
   std::vector<std::string> argv = spec.argv;
   std::vector<std::string> environment;
@@ -208,7 +208,7 @@ StatusOr<std::unique_ptr<Process>> PosixProcessLauncher::Launch(Executor& execut
     if (!output.valid()) return ErrnoStatus(errno, "open", spec.output_file);
   }
   int ends[2];
-  if (::pipe2(ends, O_CLOEXEC) != 0) return ErrnoStatus(errno, "make a pipe for", spec.argv[0]);
+  if (::pipe2(ends, O_CLOEXEC) != 0) return ErrnoStatus(errno, "create a pipe for", spec.argv[0]);
   const UniqueFd failure_read(ends[0]);
   UniqueFd failure_write(ends[1]);
   plan.input = input.get();
@@ -236,11 +236,11 @@ StatusOr<std::unique_ptr<Process>> PosixProcessLauncher::Launch(Executor& execut
 }
 
 StatusOr<std::string> OutputOfProgram(const ProgramQuestion& question) {
-  if (question.argv.empty()) return MakeStatus(StatusCode::kInvalidArgument, "there is no program to run");
+  if (question.argv.empty()) return MakeStatus(StatusCode::kInvalidArgument, "the command is empty");
   KeepEndsOfChildren();
   const std::string& program = question.argv[0];
   int ends[2];
-  if (::pipe2(ends, O_CLOEXEC) != 0) return ErrnoStatus(errno, "make a pipe for", program);
+  if (::pipe2(ends, O_CLOEXEC) != 0) return ErrnoStatus(errno, "create a pipe for", program);
   UniqueFd reads(ends[0]);
   UniqueFd writes(ends[1]);
   pid_t pid = 0;
@@ -252,10 +252,11 @@ StatusOr<std::string> OutputOfProgram(const ProgramQuestion& question) {
   int status = 0;
   while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) continue;
   if (answer.size() > kMaxAnswerBytes)
-    return MakeStatus(StatusCode::kInvalidArgument, "{} writes more than {} bytes", program, kMaxAnswerBytes);
+    return MakeStatus(StatusCode::kInvalidArgument, "{} wrote more than {} bytes of output", program,
+                      kMaxAnswerBytes);
   const ExitStatus exit = ExitOf(status);
   if (exit.code == 0 && exit.signal == 0) return answer;
-  return MakeStatus(StatusCode::kInvalidArgument, "{} has failed: {}", program, ToString(exit));
+  return MakeStatus(StatusCode::kInvalidArgument, "{} failed with {}", program, ToString(exit));
 }
 
 std::string OwnProgramPath() {

@@ -78,7 +78,7 @@ TEST_F(PosixProcessLauncherTest, ReportsExitStatusEvenIfSigchldIsIgnored) {
   ::signal(SIGCHLD, SIG_IGN);
   ProgramQuestion question;
   question.argv = {"sh", "-c", "exit 3"};
-  EXPECT_EQ(Message(OutputOfProgram(question).status()), "sh has failed: exit code 3");
+  EXPECT_EQ(Message(OutputOfProgram(question).status()), "sh failed with exit code 3");
 }
 
 TEST_F(PosixProcessLauncherTest, ReportsWhyProgramCannotStart) {
@@ -102,7 +102,8 @@ TEST(OutputOfProgramTest, ReturnsStandardOutput) {
   question.environment = {{"A", "one"}, {"HOME", "/h"}};
   const StatusOr<std::string> output = OutputOfProgram(question);
   ASSERT_TRUE(output.ok()) << output.status();
-  EXPECT_EQ(*output, "one-/h-path\n") << "an empty input, our environment, and what it was given";
+  EXPECT_EQ(*output, "one-/h-path\n")
+      << "The program gets empty input, and both inherited and explicit variables.";
 }
 
 TEST(OutputOfProgramTest, ReportsFailures) {
@@ -114,9 +115,9 @@ TEST(OutputOfProgramTest, ReportsFailures) {
   EXPECT_EQ(why({}).code(), StatusCode::kInvalidArgument);
   EXPECT_EQ(why({"/nowhere/x"}).code(), StatusCode::kNotFound);
   EXPECT_EQ(why({"no-program-of-this-name"}).code(), StatusCode::kNotFound);
-  EXPECT_EQ(Message(why({"sh", "-c", "echo x; exit 3"})), "sh has failed: exit code 3");
-  EXPECT_EQ(Message(why({"sh", "-c", "kill -TERM $$"})), "sh has failed: signal 15");
-  EXPECT_EQ(Message(why({"yes"})), "yes writes more than 1048576 bytes");
+  EXPECT_EQ(Message(why({"sh", "-c", "echo x; exit 3"})), "sh failed with exit code 3");
+  EXPECT_EQ(Message(why({"sh", "-c", "kill -TERM $$"})), "sh failed with signal 15");
+  EXPECT_EQ(Message(why({"yes"})), "yes wrote more than 1048576 bytes of output");
 }
 
 Task<int64_t> LaunchAndDrop(PosixProcessLauncher* launcher, ProcessSpec spec) {

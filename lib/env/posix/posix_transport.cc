@@ -17,7 +17,7 @@ namespace dohle::env {
 namespace {
 
 Status TookTooLong(const Endpoint& endpoint) {
-  return MakeStatus(StatusCode::kDeadlineExceeded, "no connection to {} in time", ToString(endpoint));
+  return MakeStatus(StatusCode::kDeadlineExceeded, "timed out connecting to {}", ToString(endpoint));
 }
 
 Task<StatusOr<std::unique_ptr<Connection>>> ConnectTo(EventLoop& loop, const SocketAddress& address,

@@ -307,7 +307,8 @@ TEST_F(PosixTransportTest, UnresponsiveAddressLeavesTimeForOtherAddresses) {
   const Status connected = connect();
   EXPECT_TRUE(connected.ok()) << connected;
   listener.reset();
-  EXPECT_EQ(connect().code(), StatusCode::kDeadlineExceeded) << "the silent one may be there all the same";
+  EXPECT_EQ(connect().code(), StatusCode::kDeadlineExceeded)
+      << "The address that does not respond may still have a server.";
 }
 
 Task<bool> CloseWhileReading(Transport* transport, Executor* executor, Endpoint endpoint) {

@@ -27,8 +27,10 @@ void ThreadPool::Submit(absl::AnyInvocable<void()> work) {
   }
   JoinEnded();
   if (!StartThread()) {
-    log::Warning("env", "cannot start an I/O thread; {} run: raise the limit of processes (ulimit -u)",
-                 crew.threads);
+    log::Warning(
+        "env",
+        "Cannot start another I/O thread while {} are running. Raise the limit of processes (ulimit -u).",
+        crew.threads);
     DOHLE_CHECK(crew.threads > 0);  // Without any thread, the work would never run.
   }
 }

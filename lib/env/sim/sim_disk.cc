@@ -234,7 +234,7 @@ Status SimDisk::Rename(const std::string& from, const std::string& to) {
     const SimInode& old = *there->second;
     if (&old == inode.get()) return OkStatus();
     if (old.is_directory() != inode->is_directory() || !old.entries().empty()) {
-      return MakeStatus(StatusCode::kFailedPrecondition, "cannot rename {}: {} is in the way", from, to);
+      return MakeStatus(StatusCode::kFailedPrecondition, "cannot rename {}: {} already exists", from, to);
     }
   }
   if (source.directory == target.directory) {

@@ -172,7 +172,7 @@ StatusOr<std::unique_ptr<WholeFileSystem>> SimFileSystem::OpenWhole(const std::s
 StatusOr<std::unique_ptr<FileLock>> SimFileSystem::Lock(const std::string& path) {
   DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, Open(path, OpenMode::kCreate));
   if (!life_->locks.insert(path).second)
-    return MakeStatus(StatusCode::kFailedPrecondition, "{} is held already", path);
+    return MakeStatus(StatusCode::kFailedPrecondition, "{} is already locked", path);
   return std::make_unique<SimFileLock>(life_, path);
 }
 

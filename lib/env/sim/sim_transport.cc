@@ -217,7 +217,7 @@ Task<StatusOr<std::unique_ptr<Connection>>> SimTransport::Connect(Executor& exec
   network.Transmit(client.host, server.host, [&network, attempt] { ArriveAtServer(network, attempt); });
   const std::optional<Answer> answer = co_await answered->WaitFor(timeout);
   if (!answer) {
-    co_return MakeStatus(StatusCode::kDeadlineExceeded, "no connection to {} in time", ToString(endpoint));
+    co_return MakeStatus(StatusCode::kDeadlineExceeded, "timed out connecting to {}", ToString(endpoint));
   }
   if (!answer->ok()) co_return answer->status();
   co_return std::unique_ptr<Connection>(std::make_unique<SimConnection>(life, link, 0, executor));

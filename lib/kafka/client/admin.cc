@@ -30,7 +30,9 @@ constexpr VersionRange kMetadataVersions{10, 13};    // These versions return to
 constexpr VersionRange kCreateTopicsVersions{7, 7};  // This version returns topic ids.
 constexpr VersionRange kDeleteTopicsVersions{6, 6};  // This version accepts topic ids.
 
-Status NotAnswered() { return MakeStatus(StatusCode::kUnavailable, "the broker's answer leaves it out"); }
+Status NotAnswered() {
+  return MakeStatus(StatusCode::kUnavailable, "the broker's response has no result for this item");
+}
 
 template <typename T>
 void FillFrom(std::vector<T>& results, size_t begin, const Status& status) {

@@ -69,7 +69,7 @@ std::vector<Result> Unanswered(const std::vector<StatusOr<NodeId>>& coordinators
   std::vector<Result> results;
   for (const StatusOr<NodeId>& coordinator : coordinators) {
     results.push_back(coordinator.ok()
-                          ? MakeStatus(StatusCode::kUnavailable, "the answer leaves the group out")
+                          ? MakeStatus(StatusCode::kUnavailable, "the response does not include the group")
                           : coordinator.status());
   }
   return results;

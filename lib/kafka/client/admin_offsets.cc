@@ -66,7 +66,7 @@ env::Task<std::vector<StatusOr<int64_t>>> Admin::EarliestOffsets(std::vector<Lea
 env::Task<std::vector<StatusOr<int64_t>>> Admin::ListOffsets(std::vector<LeaderOfPartition> partitions,
                                                              int64_t timestamp) {
   std::vector<StatusOr<int64_t>> results(partitions.size(),
-                                         MakeStatus(StatusCode::kUnavailable, "it has no leader"));
+                                         MakeStatus(StatusCode::kUnavailable, "the partition has no leader"));
   std::map<NodeId, std::vector<size_t>> by_leader;
   for (size_t i = 0; i < partitions.size(); ++i) {
     if (partitions[i].leader != kNoNode) by_leader[partitions[i].leader].push_back(i);

@@ -100,7 +100,7 @@ env::Task<StatusOr<QuorumDescription>> ClusterAdmin::DescribeQuorum() {
   Status status = StatusFromKafka(message.error_code, View(message.error_message));
   if (!status.ok()) co_return status;
   if (message.topics.size() != 1 || message.topics[0].partitions.size() != 1) {
-    co_return MakeStatus(StatusCode::kUnavailable, "the answer leaves the metadata partition out");
+    co_return MakeStatus(StatusCode::kUnavailable, "the response does not include the metadata partition");
   }
   const auto& partition = message.topics[0].partitions[0];
   status = StatusFromKafka(partition.error_code, View(partition.error_message));
@@ -135,7 +135,8 @@ env::Task<StatusOr<std::vector<OngoingReassignment>>> ClusterAdmin::ListReassign
 env::Task<std::vector<StatusOr<std::string>>> ClusterAdmin::DescribeTopicConfig(
     std::vector<std::string> topics, std::string key) {
   std::vector<StatusOr<std::string>> values(
-      topics.size(), MakeStatus(StatusCode::kUnavailable, "the broker's answer leaves it out"));
+      topics.size(),
+      MakeStatus(StatusCode::kUnavailable, "the broker's response does not include the topic"));
   for (const Slice slice : CutByCount(topics.size())) {
     DescribeConfigsRequest request;
     std::map<std::string_view, size_t> places;
@@ -177,7 +178,8 @@ env::Task<StatusOr<std::map<std::string, std::string>>> ClusterAdmin::DescribeBr
                                                                DescribeConfigsRequest::kVersions);
   if (!answer.ok()) co_return answer.status();
   if (answer->message.results.size() != 1) {
-    co_return MakeStatus(StatusCode::kUnavailable, "the answer leaves the brokers' defaults out");
+    co_return MakeStatus(StatusCode::kUnavailable,
+                         "the response does not include the default broker configuration");
   }
   const auto& result = answer->message.results[0];
   const Status status = StatusFromKafka(result.error_code, View(result.error_message));

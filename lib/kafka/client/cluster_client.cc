@@ -31,7 +31,7 @@ StatusOr<env::Endpoint> ParseEndpoint(std::string_view part) {
   if (host.size() > 2 && host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);
   if (host.empty() || !absl::SimpleAtoi(std::string(part.substr(colon + 1)), &port) || port == 0 ||
       port > 65535) {
-    return MakeStatus(StatusCode::kInvalidArgument, "'{}' is no host:port", part);
+    return MakeStatus(StatusCode::kInvalidArgument, "'{}' does not have the form host:port", part);
   }
   return env::Endpoint{std::string(host), static_cast<uint16_t>(port)};
 }
@@ -58,7 +58,7 @@ StatusOr<std::vector<env::Endpoint>> ParseBootstrapServers(std::string_view text
     DOHLE_ASSIGN_OR_RETURN(env::Endpoint endpoint, ParseEndpoint(server));
     endpoints.push_back(std::move(endpoint));
   }
-  if (endpoints.empty()) return MakeStatus(StatusCode::kInvalidArgument, "no server is named");
+  if (endpoints.empty()) return MakeStatus(StatusCode::kInvalidArgument, "no bootstrap server is specified");
   return endpoints;
 }
 
@@ -88,12 +88,13 @@ struct ClusterClient::Link {
   StatusOr<int16_t> Choose(ApiKey key, VersionRange wanted) const {
     const auto spoken = versions.find(static_cast<int16_t>(key));
     if (spoken == versions.end()) {
-      return MakeStatus(StatusCode::kUnimplemented, "{} doesn't speak API {}", env::ToString(endpoint),
+      return MakeStatus(StatusCode::kUnimplemented, "{} does not support API {}", env::ToString(endpoint),
                         static_cast<int>(key));
     }
     const VersionRange both = Intersect(wanted, spoken->second);
     if (both.min > both.max) {
-      return MakeStatus(StatusCode::kUnimplemented, "{} speaks versions {}-{} of API {}, not {}-{}",
+      return MakeStatus(StatusCode::kUnimplemented,
+                        "{} supports versions {}-{} of API {}, but the client needs one of {}-{}",
                         env::ToString(endpoint), spoken->second.min, spoken->second.max,
                         static_cast<int>(key), wanted.min, wanted.max);
     }
@@ -200,7 +201,7 @@ ClusterClient::Links ClusterClient::Everybody() {
 StatusOr<ClusterClient::Links> ClusterClient::LinksOfBroker(NodeId id) {
   const BrokerAddress* broker = FindBroker(id);
   if (broker == nullptr) {
-    return MakeStatus(StatusCode::kUnavailable, "broker {} isn't there at the moment", id.value());
+    return MakeStatus(StatusCode::kUnavailable, "broker {} is currently unavailable", id.value());
   }
   return Links{LinkTo(broker->endpoint)};
 }
@@ -300,7 +301,7 @@ env::Task<std::vector<StatusOr<NodeId>>> ClusterClient::FindCoordinators(std::ve
                                   unknown.begin() + static_cast<ptrdiff_t>(end));
     asked = co_await FindCoordinatorsOf(std::move(part));
   }
-  if (asked.ok()) asked = MakeStatus(StatusCode::kUnavailable, "no answer for this group");
+  if (asked.ok()) asked = MakeStatus(StatusCode::kUnavailable, "the response does not include the group");
   std::vector<StatusOr<NodeId>> found;
   for (const std::string& group : groups) {
     const auto it = coordinators_.find(std::string_view(group));

@@ -165,7 +165,7 @@ TEST_F(ClusterClientTest, FailsOverToAnotherBroker) {
   StopBroker(1);
   EXPECT_EQ(Ask(Route::Broker(NodeId(1))).status().code(), StatusCode::kUnavailable);
   EXPECT_EQ(*Ask(Route::Any()), 0);
-  EXPECT_EQ(*Ask(Route::Controller()), 0) << "any broker hands on what is the controller's";
+  EXPECT_EQ(*Ask(Route::Controller()), 0) << "Any broker forwards requests to the controller.";
 }
 
 TEST_F(ClusterClientTest, ReconnectsAfterBackoff) {
@@ -178,7 +178,7 @@ TEST_F(ClusterClientTest, ReconnectsAfterBackoff) {
     world_.RunFor(absl::Milliseconds(50));
     ++failures;
   }
-  EXPECT_GT(failures, 100) << "calls fail at once while it pauses";
+  EXPECT_GT(failures, 100) << "Calls fail immediately during the backoff.";
   StartBroker(1);
   world_.RunFor(absl::Seconds(5));
   EXPECT_EQ(*Ask(Route::Broker(NodeId(1))), 1);

@@ -52,7 +52,9 @@ env::Task<StatusOr<std::unique_ptr<BrokerConnection>>> BrokerConnection::Open(en
 
 BrokerConnection::~BrokerConnection() { Close(); }
 
-void BrokerConnection::Close() { state_->Fail(MakeStatus(StatusCode::kUnavailable, "closed by this side")); }
+void BrokerConnection::Close() {
+  state_->Fail(MakeStatus(StatusCode::kUnavailable, "the client closed the connection"));
+}
 
 bool BrokerConnection::closed() const { return !state_->failure.ok(); }
 
@@ -90,7 +92,7 @@ env::Task<StatusOr<RawResponse>> BrokerConnection::CallRaw(AnyRequest request, i
   if (!sent.ok()) co_return sent;
   std::optional<State::Received> received = co_await answered->WaitFor(state->options.request_timeout);
   if (!received) {
-    Status late = MakeStatus(StatusCode::kDeadlineExceeded, "{} didn't answer in time",
+    Status late = MakeStatus(StatusCode::kDeadlineExceeded, "{} did not respond in time",
                              env::ToString(state->stream->peer()));
     state->Fail(late);
     co_return late;
@@ -145,7 +147,7 @@ env::Task<StatusOr<std::string>> BrokerConnection::ReadResponse(State& state, st
   }
   const auto size = LoadBigEndian<int32_t>(arrived.data());
   if (size < 4 || static_cast<size_t>(size) > state.options.max_response_bytes) {
-    co_return MakeStatus(StatusCode::kInvalidArgument, "{} sent a response of {} bytes",
+    co_return MakeStatus(StatusCode::kInvalidArgument, "{} sent a response with an invalid size of {} bytes",
                          env::ToString(state.stream->peer()), size);
   }
   const auto whole = static_cast<size_t>(size);
@@ -170,7 +172,8 @@ env::Task<void> BrokerConnection::ReadResponses(std::shared_ptr<State> state) {
     }
     const auto found = state->waiting.find(LoadBigEndian<int32_t>(bytes->data()));
     if (found == state->waiting.end()) {
-      state->Fail(MakeStatus(StatusCode::kInvalidArgument, "{} answers what wasn't asked",
+      state->Fail(MakeStatus(StatusCode::kInvalidArgument,
+                             "{} sent a response that does not match a pending request",
                              env::ToString(state->stream->peer())));
       break;
     }

@@ -21,7 +21,7 @@ constexpr VersionRange kFetchVersions{7, 12};   // These versions use topic name
 constexpr int32_t kMostBytes = 64 << 10;
 
 Status Omitted() {
-  return MakeStatus(StatusCode::kUnavailable, "the broker's answer leaves the partition out");
+  return MakeStatus(StatusCode::kUnavailable, "the broker's response does not include the partition");
 }
 
 StatusOr<std::string> ValueAt(std::string_view bytes, int64_t offset) {

@@ -33,7 +33,7 @@ std::string Listeners(const Message& message) {
 std::string ApiKeysHeader(const Messages& messages) {
   const Messages requests = OfKind(messages, "request");
   Lines out;
-  out.Add("// The APIs of the protocol. Generated from lib/kafka/schema/*_request.schema.");
+  out.Add("// Lists the APIs of the Kafka protocol. Generated from lib/kafka/schema/*_request.schema.");
   out.Add("#pragma once");
   out.Add("");
   out.Add("#include <array>");
@@ -47,26 +47,26 @@ std::string ApiKeysHeader(const Messages& messages) {
   out.Add("enum class ApiKey : int16_t {");
   for (const Message& request : requests) {
     out.Add("k" + ApiName(request) + " = " + std::to_string(*request.key) + "," +
-            (request.versions.empty() ? "  // removed in Apache Kafka 4.0" : ""));
+            (request.versions.empty() ? "  // This API was removed in Apache Kafka 4.0." : ""));
   }
   out.Add("};");
   out.Add("");
-  out.Add("// Who may be asked, as bits.");
+  out.Add("// The bits of ApiInfo::listeners, which specify the kinds of listener that serve an API.");
   out.Add("inline constexpr uint8_t kOnBroker = 1;");
   out.Add("inline constexpr uint8_t kOnController = 2;");
   out.Add("");
   out.Add("struct ApiInfo {");
   out.Add("ApiKey key;");
-  out.Add("std::string_view name;  // \"Produce\"");
+  out.Add("std::string_view name;  // For example, \"Produce\".");
   out.Add("VersionRange versions;");
-  out.Add("int16_t first_flexible_version;  // INT16_MAX if none");
+  out.Add("int16_t first_flexible_version;  // INT16_MAX if no version is flexible.");
   out.Add("uint8_t listeners;");
-  out.Add("bool latest_version_unstable;  // versions.max is not to be announced");
+  out.Add("bool latest_version_unstable;  // If true, versions.max must not be advertised.");
   out.Add("};");
   out.Add("");
   size_t count = 0;
   for (const Message& request : requests) count += request.versions.empty() ? 0 : 1;
-  out.Add("// By key, ascending; without the removed ones.");
+  out.Add("// All APIs in ascending order of their keys, except for those that were removed.");
   out.Add("inline constexpr std::array<ApiInfo, " + std::to_string(count) + "> kApis = {{");
   for (const Message& request : requests) {
     if (request.versions.empty()) continue;
@@ -77,14 +77,14 @@ std::string ApiKeysHeader(const Messages& messages) {
   }
   out.Add("}};");
   out.Add("");
-  out.Add("// Null if we don't know that API.");
+  out.Add("// Returns the API with the given key, or null if the key is unknown.");
   out.Add("const ApiInfo* FindApi(int16_t key);");
-  out.Add("// \"Produce\"; \"Unknown\" for a key that no API has or had.");
+  out.Add(
+      "// Returns the name of the API, such as \"Produce\", or \"Unknown\" if no API has ever had this key.");
   out.Add("std::string_view ApiName(ApiKey key);");
   out.Add(
-      "// The version of the header that belongs to a request or response of `api_version` (KIP-482). For an "
-      "API or version");
-  out.Add("// that we don't know: what the newest versions use.");
+      "// These functions return the header version for a request or response of `api_version` (KIP-482).");
+  out.Add("// For an unknown API or version, they return the header version that the newest versions use.");
   out.Add("int16_t RequestHeaderVersion(ApiKey key, int16_t api_version);");
   out.Add("int16_t ResponseHeaderVersion(ApiKey key, int16_t api_version);");
   out.Add("");
@@ -127,7 +127,7 @@ std::string ApiKeysSource(const Messages& messages) {
       "2 : 1; }");
   out.Add("");
   out.Add("int16_t ResponseHeaderVersion(ApiKey key, int16_t api_version) {");
-  out.Add("// A client that asks in a version that we don't know must be able to read the answer (KIP-511).");
+  out.Add("// A client must be able to read the response even if it used an unsupported version (KIP-511).");
   out.Add("if (key == ApiKey::kApiVersions) return 0;");
   out.Add("return IsFlexible(key, api_version) ? 1 : 0;");
   out.Add("}");
@@ -139,12 +139,13 @@ std::string ApiKeysSource(const Messages& messages) {
 std::string MetadataRecordHeader(const Messages& messages) {
   const Messages records = OfKind(messages, "metadata_record");
   Lines out;
-  out.Add("// Any record of the metadata log (KIP-631). Generated from lib/kafka/schema.");
+  out.Add(
+      "// Defines a variant of all record types of the metadata log (KIP-631). Generated from "
+      "lib/kafka/schema.");
   out.Add("//");
   out.Add(
-      "// Its value on disk is framed: unsigned varint frame version (1), unsigned varint record type, "
-      "unsigned varint");
-  out.Add("// version, then the message.");
+      "// A stored record starts with three unsigned varints: the frame version (1), the record type and");
+  out.Add("// the record version. The message follows them.");
   out.Add("#pragma once");
   out.Add("");
   out.Add("#include <array>");
@@ -161,9 +162,8 @@ std::string MetadataRecordHeader(const Messages& messages) {
   }
   out.Add("");
   out.Add(
-      "// What copies, moves and destroys one of so many is made once, in the source: a file that made it "
-      "anew");
-  out.Add("// would take seconds more to compile.");
+      "// The copy, move and destruction functions of this large variant are defined in the source file.");
+  out.Add("// Instantiating them in every file that uses them would add seconds to its compile time.");
   out.Add("struct MetadataRecord : AnyMetadataRecord {");
   out.Add("MetadataRecord();");
   out.Add("MetadataRecord(const MetadataRecord& other);");
@@ -178,11 +178,13 @@ std::string MetadataRecordHeader(const Messages& messages) {
   out.Add("");
   out.Add("struct MetadataRecordInfo {");
   out.Add("int16_t type;");
-  out.Add("std::string_view name;  // \"TopicRecord\"");
+  out.Add("std::string_view name;  // For example, \"TopicRecord\".");
   out.Add("VersionRange versions;");
   out.Add("};");
   out.Add("");
-  out.Add("// By type, ascending, and in the order of the variant: kMetadataRecords[record.index()].");
+  out.Add(
+      "// All record types in ascending order, which is the order of the variant. Index it with "
+      "record.index().");
   out.Add("inline constexpr std::array<MetadataRecordInfo, " + std::to_string(records.size()) +
           "> kMetadataRecords = {{");
   for (const Message& record : records) {
@@ -191,11 +193,12 @@ std::string MetadataRecordHeader(const Messages& messages) {
   }
   out.Add("}};");
   out.Add("");
-  out.Add(
-      "// Borrows from `value`. kUnimplemented for a type or version that we don't know, else "
-      "kInvalidArgument.");
+  out.Add("// The result refers to `value`. Fails with kUnimplemented for an unknown type or version,");
+  out.Add("// and with kInvalidArgument for malformed data.");
   out.Add("absl::StatusOr<MetadataRecord> DecodeMetadataRecord(std::string_view value);");
-  out.Add("// `version` must be one of the record's. Returns kInvalidArgument if a value is too long.");
+  out.Add(
+      "// `version` must be a version of the record's type. Returns kInvalidArgument if a value is too "
+      "long.");
   out.Add(
       "absl::StatusOr<std::string> TryEncodeMetadataRecord(const MetadataRecord& record, int16_t version);");
   out.Add("// Aborts the process if a value is too long. Use it only for values that are known to fit.");

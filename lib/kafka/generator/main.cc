@@ -29,7 +29,7 @@ bool WriteIfChanged(const fs::path& path, const std::string& text) {
   std::ofstream out(path, std::ios::binary | std::ios::trunc);
   out << text;
   out.close();
-  if (!out) std::fprintf(stderr, "can't write %s\n", path.c_str());
+  if (!out) std::fprintf(stderr, "cannot write %s\n", path.c_str());
   return static_cast<bool>(out);
 }
 
@@ -44,7 +44,8 @@ bool Check(const Messages& messages) {
     const auto found = responses.find(request.key.value_or(-1));
     if (found == responses.end() || found->second->versions != request.versions ||
         found->second->flexible != request.flexible || ApiName(*found->second) != ApiName(request)) {
-      std::fprintf(stderr, "%s: no response with its key, name and versions\n", request.file.c_str());
+      std::fprintf(stderr, "%s: there is no response schema with the same key, name and versions\n",
+                   request.file.c_str());
       return false;
     }
   }
@@ -57,7 +58,7 @@ int Run(const fs::path& schemas, const fs::path& output) {
     if (entry.path().extension() != ".schema") continue;
     messages.push_back(ParseSchema(entry.path().string(), ReadFile(entry.path())));
     if (SnakeCase(messages.back().name) != entry.path().stem()) {
-      std::fprintf(stderr, "%s: must be called %s.schema\n", entry.path().c_str(),
+      std::fprintf(stderr, "%s: the file must be named %s.schema\n", entry.path().c_str(),
                    SnakeCase(messages.back().name).c_str());
       return 1;
     }

@@ -60,7 +60,7 @@ class Parser {
       Line line;
       const size_t start = raw.find_first_not_of(' ');
       if (start == std::string::npos) continue;
-      if (start % 2 != 0) Fail("indent by two spaces");
+      if (start % 2 != 0) Fail("the indentation must be a multiple of two spaces");
       line.depth = start / 2;
       std::istringstream words(raw);
       for (std::string word; words >> word;) line.words.push_back(word);
@@ -87,7 +87,7 @@ class Parser {
       range = {Number(word), Number(word)};
     }
     if (range.empty() || !outer.contains(range.min) || !outer.contains(range.max)) {
-      Fail("versions " + word + " are not among those of what surrounds them");
+      Fail("versions " + word + " are outside the versions of the enclosing element");
     }
     return range;
   }
@@ -120,7 +120,7 @@ class Parser {
   }
 
   void ParseTop() {
-    if (lines_.back().depth != 0) Fail("indented too deep");
+    if (lines_.back().depth != 0) Fail("the line is indented too far");
     if (lines_.back().words[0] != "struct") return ParseField(0, message_.versions, &message_.body);
     const Line line = Take("struct");
     Struct common{line.words[1], message_.versions, {}};
@@ -131,7 +131,7 @@ class Parser {
 
   void AddStruct(Struct added) {
     for (const Struct& other : message_.structs) {
-      if (other.name == added.name) Fail("struct " + added.name + " is there twice");
+      if (other.name == added.name) Fail("struct " + added.name + " is defined twice");
     }
     message_.structs.push_back(std::move(added));
   }
@@ -196,10 +196,11 @@ class Parser {
       field.nullable = nullable == "all" ? field.versions : ParseRange(nullable, field.versions);
     ParseAttributes(line.words, next, &field);
     if (field.tag.has_value() && !message_.flexible.contains(field.versions.min))
-      Fail("tagged in an inflexible version");
-    if (field.defaults_to_null() && !field.can_be_null()) Fail("the default null of what is never null");
+      Fail("a tagged field must exist only in flexible versions");
+    if (field.defaults_to_null() && !field.can_be_null())
+      Fail("the default is null, but the field is not nullable");
     if ((!lines_.empty() || NextLine()) && lines_.back().depth > depth) {
-      if (field.base != Base::kStruct) Fail("only a struct has fields");
+      if (field.base != Base::kStruct) Fail("only a struct can have fields");
       Struct nested{field.struct_name, field.versions, {}};
       ParseFields(depth + 1, &nested);
       AddStruct(std::move(nested));
@@ -228,8 +229,7 @@ void SortStructs(Message* message) {
       if (ready && placed.insert(candidate.name).second) sorted.push_back(candidate);
     }
     if (sorted.size() == before) {
-      std::fprintf(stderr, "%s: structs that are not defined, or contain themselves\n",
-                   message->file.c_str());
+      std::fprintf(stderr, "%s: some structs are undefined or contain themselves\n", message->file.c_str());
       std::exit(1);
     }
   }
@@ -242,7 +242,7 @@ const Struct& Message::FindStruct(std::string_view struct_name) const {
   for (const Struct& candidate : structs) {
     if (candidate.name == struct_name) return candidate;
   }
-  std::fprintf(stderr, "%s: no struct %s\n", file.c_str(), std::string(struct_name).c_str());
+  std::fprintf(stderr, "%s: struct %s is not defined\n", file.c_str(), std::string(struct_name).c_str());
   std::exit(1);
 }
 
