@@ -38,8 +38,8 @@ StatusOr<metadata::EncodedRecords> BootstrapRecords(const DecisionContext& conte
 }
 
 Status NotLeading(LeaderEpoch epoch) {
-  return MakeStatus(StatusCode::kUnavailable, "this node doesn't lead the metadata quorum in epoch {}",
-                    epoch.value());
+  return MakeStatus(StatusCode::kUnavailable,
+                    "this node is not the leader of the metadata quorum in epoch {}", epoch.value());
 }
 
 // Discards the state from an earlier term as the active controller.
@@ -96,14 +96,14 @@ env::Task<Status> Controller::Activate(LeaderEpoch epoch, NodeId former) {
     state->active_epoch.store(ControllerState::kNotActive);
     co_return problem;
   }
-  log::Info("controller", "node {} is the active controller in epoch {}", state->config.node_id.value(),
+  log::Info("controller", "Node {} is the active controller in epoch {}.", state->config.node_id.value(),
             epoch.value());
   co_return OkStatus();
 }
 
 void Controller::Resign() {
   if (state_->active_epoch.exchange(ControllerState::kNotActive) == ControllerState::kNotActive) return;
-  log::Info("controller", "node {} isn't the active controller any more", state_->config.node_id.value());
+  log::Info("controller", "Node {} is no longer the active controller.", state_->config.node_id.value());
 }
 
 bool Controller::is_active() const { return state_->active_epoch.load() != ControllerState::kNotActive; }

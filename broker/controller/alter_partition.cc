@@ -89,7 +89,7 @@ Refusal CheckEpochs(NodeId broker, const PartitionRegistration& partition, const
   const LeaderEpoch leader_epoch(data.leader_epoch);
   const PartitionEpoch partition_epoch(data.partition_epoch);
   if (leader_epoch > partition.leader_epoch || partition_epoch > partition.partition_epoch) {
-    return {ErrorCode::kNotController, "it has seen later epochs than this controller"};
+    return {ErrorCode::kNotController, "the broker has seen a later epoch than this controller has"};
   }
   if (leader_epoch < partition.leader_epoch) {
     return {ErrorCode::kFencedLeaderEpoch, fmt::format("the current leader epoch is {}, not {}",
@@ -124,12 +124,12 @@ Refusal CheckIsr(const MetadataImage& image, const PartitionRegistration& partit
   }
   if (recovery == LeaderRecoveryState::kRecovering &&
       partition.leader_recovery_state == LeaderRecoveryState::kRecovered) {
-    return {ErrorCode::kInvalidRequest, "the leader recovery state can't go back to RECOVERING"};
+    return {ErrorCode::kInvalidRequest, "the leader recovery state cannot change back to RECOVERING"};
   }
   for (const IsrMember& member : wanted) {
     if (const auto reason = Ineligibility(image, member); reason.has_value()) {
       return {ErrorCode::kIneligibleReplica,
-              fmt::format("replica {} may not be in the ISR: {}", member.id.value(), *reason)};
+              fmt::format("replica {} is not eligible for the ISR: {}", member.id.value(), *reason)};
     }
   }
   return {};
@@ -154,8 +154,8 @@ class PartitionAlteration {
     }
     if (refusal.code != ErrorCode::kNone) {
       if (++refusals_ <= kMaxLoggedRefusals) {
-        log::LimitedInfo("controller", "refused AlterPartition of broker {} for {}-{}: {}", broker_.value(),
-                         topic.name, data.partition_index, refusal.why);
+        log::LimitedInfo("controller", "Rejected the AlterPartition request of broker {} for {}-{}: {}",
+                         broker_.value(), topic.name, data.partition_index, refusal.why);
       }
       result.error_code = kafka::ToCode(refusal.code);
       return result;
@@ -200,7 +200,7 @@ class PartitionAlteration {
     if (after->leader == kNoNode && !Contains(*change.isr, broker_)) return ErrorCode::kIneligibleReplica;
     const bool other_leader = made.leader != kNoLeaderChange && made.leader != broker_.value();
     if (IsReassigning(before) && !IsReassigning(*after)) {
-      log::Info("controller", "the reassignment of {}-{} is complete", topic.name, data.partition_index);
+      log::Info("controller", "The reassignment of {}-{} is complete.", topic.name, data.partition_index);
     }
     records_.push_back(*std::move(record));
     // The leader may have been replaced, for example by a completed reassignment. It must then get the new

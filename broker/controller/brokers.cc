@@ -343,7 +343,7 @@ Decision<kafka::BrokerRegistrationResponse> RegisterBroker(const DecisionContext
   const ApiError error = CheckRegistration(context, heartbeats, request, existing);
   if (!error.ok()) {
     // The reason is logged, because the response has no field for a message.
-    log::LimitedWarning("controller", "refused the registration of broker {}: {} ({})", id.value(),
+    log::LimitedWarning("controller", "Rejected the registration of broker {}: {} ({})", id.value(),
                         Name(error.code), error.message.value_or(""));
     decision.response.error_code = kafka::ToCode(error.code);
     return decision;

@@ -289,7 +289,7 @@ TEST_F(BrokersTest, LastKnownLeaderIsElectedAfterDirectoryAssignment) {
   EXPECT_EQ(Register(registration), ErrorCode::kNone);
   Heartbeat(Request(1));
   ASSERT_FALSE(Broker(1).fenced);
-  EXPECT_EQ(cluster.Partition("alone").leader, kNoNode) << "its replica is known to be elsewhere";
+  EXPECT_EQ(cluster.Partition("alone").leader, kNoNode) << "the replica is known to be in another directory";
   kafka::AssignReplicasToDirsRequest request;
   request.broker_id = 1;
   request.broker_epoch = Broker(1).epoch.value();
@@ -341,7 +341,8 @@ TEST_F(BrokersTest, TheFormerControllersSessionEndsSooner) {
   EXPECT_EQ(heartbeats.Stale(cluster.image(), 10'000 + kSessionMs - 2000), (std::vector<NodeId>{NodeId(2)}));
   EXPECT_TRUE(heartbeats.Stale(cluster.image(), 10'000 + kSessionMs - 2001).empty());
   heartbeats.Reset(cluster.image(), 10'000, NodeId(2), 10 * kSessionMs);
-  EXPECT_TRUE(heartbeats.Stale(cluster.image(), 10'000 + kSessionMs / 2).empty()) << "it may be there yet";
+  EXPECT_TRUE(heartbeats.Stale(cluster.image(), 10'000 + kSessionMs / 2).empty())
+      << "the broker may still be alive";
 }
 
 TEST_F(BrokersTest, ReportsExpiredSessionsAndNextExpiry) {

@@ -58,7 +58,9 @@ VersionedRecord ConfigRecord(const ConfigResource& resource, std::string_view na
 ApiError CheckPermitChange(const DecisionContext& context, const ConfigResource& resource,
                            std::string_view until_ms) {
   if (resource.name.empty()) {
-    return ApiError(ErrorCode::kInvalidConfig, fmt::format("{} is set for one broker only.", kRestartPermit));
+    return ApiError(
+        ErrorCode::kInvalidConfig,
+        fmt::format("{} can only be set for an individual broker or controller.", kRestartPermit));
   }
   DOHLE_RETURN_IF_API_ERROR(CheckExists(context.image, resource));
   int32_t id = -1;
@@ -228,7 +230,7 @@ Decision<Response> ForEachResource(const DecisionContext& context, const Request
       error = TooManyRecords();
     // A permit is checked against the image, so a second permit in the same request would not see the first.
     if (error.ok() && AsksForPermit(records) && std::exchange(has_permit, true))
-      error = ApiError(ErrorCode::kInvalidRequest, "One restart permit at a time can be asked for.");
+      error = ApiError(ErrorCode::kInvalidRequest, "A request can acquire only one restart permit.");
     if (error.ok()) std::move(records.begin(), records.end(), std::back_inserter(decision.records));
     Respond(resource, error, &decision.response);
   }

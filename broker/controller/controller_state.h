@@ -78,7 +78,7 @@ struct DecisionStep {
   // Makes the decision and returns its encoded records. On failure, it sets `problem` and returns no records.
   metadata::EncodedRecords Take(ControllerState* state, const metadata::WriteContext& write) {
     if (write.epoch.value() != state->active_epoch.load()) {
-      problem = Status(StatusCode::kUnavailable, "this node isn't the active controller");
+      problem = Status(StatusCode::kUnavailable, "this node is not the active controller");
       return {};
     }
     Decision<Response> decision = decide(state->ContextOf(write));

@@ -21,7 +21,7 @@ Decision<DueWork> DecideDueWork(ControllerState* state, const DecisionContext& c
   const int64_t now_ms = context.now_ms;
   const std::vector<NodeId> stale = state->heartbeats.Stale(context.image, now_ms);
   if (!stale.empty()) {
-    log::Info("controller", "fencing broker {} because its session has timed out", stale.front().value());
+    log::Info("controller", "Fencing broker {} because its session has timed out.", stale.front().value());
     decision.response.timed_out = FenceBroker(context, stale.front(), &decision.records);
     decision.response.more = true;
     return decision;
@@ -79,7 +79,7 @@ env::Task<Status> Controller::FenceBroker(NodeId broker, BrokerEpoch epoch) {
     Decision<NoResponse> decision;
     const metadata::BrokerRegistration* registered = context.image.cluster.Broker(broker);
     if (registered == nullptr || registered->epoch != epoch || registered->fenced) return decision;
-    log::Info("controller", "fencing broker {} because its process is gone", broker.value());
+    log::Info("controller", "Fencing broker {} because its process is no longer running.", broker.value());
     state->heartbeats.EndSession(broker);
     decision.more = !controller::FenceBroker(context, broker, &decision.records);
     return decision;

@@ -13,7 +13,7 @@ TEST(KraftVersion, IsRaisedOnlyByUpgradeToHigherLevel) {
   };
   EXPECT_EQ(raised(1), 1);
   EXPECT_EQ(raised(0), std::nullopt);
-  EXPECT_EQ(raised(1, 2), std::nullopt) << "no upgrade";
+  EXPECT_EQ(raised(1, 2), std::nullopt) << "this is not an upgrade";
   EXPECT_EQ(KraftVersionToRaise(image, ToLevel(metadata::kMetadataVersion, 28), 1), std::nullopt);
   image.features.kraft_version = 1;
   EXPECT_EQ(raised(1), std::nullopt);

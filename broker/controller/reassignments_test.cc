@@ -70,7 +70,7 @@ TEST_F(ReassignmentsTest, ReorderingOrRemovingReplicasCompletesImmediately) {
   EXPECT_TRUE(partition.removing_replicas.empty());
 }
 
-TEST_F(ReassignmentsTest, SaysWhatIsWrong) {
+TEST_F(ReassignmentsTest, ReportsInvalidRequests) {
   EXPECT_EQ(Alter(Request({{1}}, 0, "none")),
             Answer(ErrorCode::kUnknownTopicOrPartition, "Unable to find a topic named none."));
   EXPECT_EQ(Alter(Request({{1}}, 2)),

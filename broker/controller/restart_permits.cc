@@ -41,13 +41,13 @@ class Away {
     if (id == broker_ || std::find(permits_.begin(), permits_.end(), id) != permits_.end()) return true;
     return image_.cluster.Broker(id) != nullptr && !image_.cluster.IsActive(id);
   }
-  // Returns a text such as "broker 3" or "broker 3, and 1, 2 that may be restarted any moment,".
+  // Returns a text such as "broker 3" or "broker 3 while other nodes (1, 2) hold restart permits".
   std::string Text() const {
     std::string others;
     for (const NodeId id : permits_) others += fmt::format("{}{}", others.empty() ? "" : ", ", id.value());
     const char* kind = image_.cluster.Broker(broker_) == nullptr ? "controller" : "broker";
     if (others.empty()) return fmt::format("{} {}", kind, broker_.value());
-    return fmt::format("{} {}, and {} that may be restarted any moment,", kind, broker_.value(), others);
+    return fmt::format("{} {} while other nodes ({}) hold restart permits", kind, broker_.value(), others);
   }
 
  private:
@@ -65,10 +65,9 @@ ApiError CheckPartition(const Away& away, NodeId broker, const TopicRules& rules
   const auto replicas = static_cast<int64_t>(partition.replicas.size());
   // This partition cannot tolerate any restart, so it is enough that no other replica is down.
   if (replicas <= rules.min_isr && left == replicas - 1 && away.permits().empty()) return ApiError();
-  return Refused(
-      fmt::format("Without {} partition {}-{} would keep {} in-sync replicas of the {} that "
-                  "min.insync.replicas asks for.",
-                  away.Text(), topic.name, index.value(), left, rules.min_isr));
+  return Refused(fmt::format(
+      "Restarting {} would leave partition {}-{} with {} in-sync replica(s), but min.insync.replicas is {}.",
+      away.Text(), topic.name, index.value(), left, rules.min_isr));
 }
 
 ApiError CheckVoters(const DecisionContext& context, const Away& away, NodeId broker) {
@@ -81,8 +80,8 @@ ApiError CheckVoters(const DecisionContext& context, const Away& away, NodeId br
   if (left > voters / 2) return ApiError();
   if (voters <= 2 && left == voters - 1 && away.permits().empty()) return ApiError();
   return Refused(
-      fmt::format("Without {} {} of {} voters of the metadata quorum would be left that are caught up, "
-                  "which is no majority.",
+      fmt::format("Restarting {} would leave the metadata quorum without a majority: only {} of {} voters "
+                  "would be available and caught up.",
                   away.Text(), left, voters));
 }
 
@@ -98,13 +97,15 @@ bool HoldsPermit(const DecisionContext& context, NodeId broker) {
 ApiError CheckPermit(const DecisionContext& context, NodeId broker, std::string_view until_ms) {
   const std::optional<int64_t> until = ParseMs(until_ms);
   if (!until.has_value()) {
-    return ApiError(ErrorCode::kInvalidConfig, fmt::format("{} is a time in milliseconds, which '{}' is not.",
-                                                           kRestartPermit, until_ms));
+    return ApiError(
+        ErrorCode::kInvalidConfig,
+        fmt::format("{} must be a timestamp in milliseconds, but it is '{}'.", kRestartPermit, until_ms));
   }
   if (*until <= 0) return ApiError();  // The client releases the permit.
   if (*until <= context.wall_ms || *until > context.wall_ms + kLongestPermitMs) {
     return Refused(
-        fmt::format("A permit ends within {} s; by the controller's clock this one would end in {} s.",
+        fmt::format("A restart permit must expire within the next {} s, but by the controller's clock this "
+                    "one would expire in {} s. Check that the clocks are synchronized.",
                     kLongestPermitMs / 1000, (*until - context.wall_ms) / 1000));
   }
   const Away away(context, broker);

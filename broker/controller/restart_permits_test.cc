@@ -69,13 +69,12 @@ class RestartPermitsTest : public ::testing::Test {
 TEST_F(RestartPermitsTest, GrantsOnePermitPerPartition) {
   EXPECT_EQ(Ask(0), "");
   EXPECT_TRUE(Holds(0));
-  EXPECT_EQ(
-      Ask(1),
-      "POLICY_VIOLATION: Without broker 1, and 0 that may be restarted any moment, partition t-0 would keep "
-      "1 in-sync replicas of the 2 that min.insync.replicas asks for.");
+  EXPECT_EQ(Ask(1),
+            "POLICY_VIOLATION: Restarting broker 1 while other nodes (0) hold restart permits would leave "
+            "partition t-0 with 1 in-sync replica(s), but min.insync.replicas is 2.");
   EXPECT_FALSE(Holds(1));
   EXPECT_EQ(Ask(3), "");
-  EXPECT_EQ(Ask(0), "") << "it may be made longer";
+  EXPECT_EQ(Ask(0), "") << "a permit can be extended";
 }
 
 TEST_F(RestartPermitsTest, Expires) {
@@ -112,7 +111,7 @@ TEST_F(RestartPermitsTest, EndsWhenNewIncarnationRegisters) {
     cluster_.Replay(decision.records);
   };
   register_it();
-  EXPECT_TRUE(Holds(0)) << "the same incarnation is still to be stopped";
+  EXPECT_TRUE(Holds(0)) << "the same process has not been restarted yet";
   request.incarnation_id = Uuid(9, 99);
   register_it();
   EXPECT_FALSE(Holds(0));
@@ -131,18 +130,17 @@ TEST_F(RestartPermitsTest, FencedBrokerCountsAsDown) {
 TEST_F(RestartPermitsTest, OutOfSyncReplicaDoesNotCount) {
   Shrink(0, {0, 1});
   EXPECT_NE(Ask(0), "");
-  EXPECT_EQ(Ask(2), "") << "the one behind may go itself";
+  EXPECT_EQ(Ask(2), "") << "the lagging broker itself may restart";
 }
 
-TEST_F(RestartPermitsTest, WhatCantBeKeptUpGoesAlone) {
+TEST_F(RestartPermitsTest, PartitionWithoutRedundancyRequiresExclusivePermit) {
   cluster_.AddTopic("single", {Ids({5})});
   cluster_.AddTopic("strict", {Ids({0, 3})});
   cluster_.SetConfig(ConfigResourceType::kTopic, "strict", "min.insync.replicas", "2");
   EXPECT_EQ(Ask(5), "");
-  EXPECT_EQ(
-      Ask(0),
-      "POLICY_VIOLATION: Without broker 0, and 5 that may be restarted any moment, partition strict-0 would "
-      "keep 1 in-sync replicas of the 2 that min.insync.replicas asks for.");
+  EXPECT_EQ(Ask(0),
+            "POLICY_VIOLATION: Restarting broker 0 while other nodes (5) hold restart permits would leave "
+            "partition strict-0 with 1 in-sync replica(s), but min.insync.replicas is 2.");
   EXPECT_EQ(Ask(5, 0), "");
   EXPECT_EQ(Ask(0), "");
   EXPECT_NE(Ask(5), "");
@@ -152,14 +150,13 @@ TEST_F(RestartPermitsTest, TheQuorumKeepsItsMajority) {
   cluster_.voters = {{NodeId(0), true}, {NodeId(3), true}, {NodeId(5), true}};
   EXPECT_EQ(Ask(0), "");
   EXPECT_EQ(Ask(3),
-            "POLICY_VIOLATION: Without broker 3, and 0 that may be restarted any moment, 1 of 3 voters of "
-            "the metadata "
-            "quorum would be left that are caught up, which is no majority.");
+            "POLICY_VIOLATION: Restarting broker 3 while other nodes (0) hold restart permits would leave "
+            "the metadata quorum without a majority: only 1 of 3 voters would be available and caught up.");
   EXPECT_EQ(Ask(4), "");
   cluster_.wall_ms += 60'000;
   cluster_.voters[1].caught_up = false;
   EXPECT_NE(Ask(5), "");
-  EXPECT_EQ(Ask(3), "") << "the one that lags isn't counted upon anyway";
+  EXPECT_EQ(Ask(3), "") << "the majority does not depend on the lagging voter";
   cluster_.wall_ms += 60'000;
   cluster_.voters = {{NodeId(0), true}};
   EXPECT_EQ(Ask(0), "");
@@ -169,12 +166,13 @@ TEST_F(RestartPermitsTest, AppliesToDedicatedControllers) {
   for (const int id : {1000, 1001, 1002}) RegisterController(id, 1);
   cluster_.voters = {{NodeId(1000), true}, {NodeId(1001), true}, {NodeId(1002), true}};
   EXPECT_EQ(Ask(1000), "");
-  EXPECT_EQ(Ask(1001),
-            "POLICY_VIOLATION: Without controller 1001, and 1000 that may be restarted any moment, 1 of 3 "
-            "voters of the metadata quorum would be left that are caught up, which is no majority.");
+  EXPECT_EQ(
+      Ask(1001),
+      "POLICY_VIOLATION: Restarting controller 1001 while other nodes (1000) hold restart permits would "
+      "leave the metadata quorum without a majority: only 1 of 3 voters would be available and caught up.");
   EXPECT_EQ(Ask(0), "") << "brokers don't vote";
   RegisterController(1000, 1);
-  EXPECT_TRUE(Holds(1000)) << "the same incarnation is still to be stopped";
+  EXPECT_TRUE(Holds(1000)) << "the same process has not been restarted yet";
   RegisterController(1000, 2);
   EXPECT_FALSE(Holds(1000));
   EXPECT_EQ(Ask(1001), "");
@@ -190,9 +188,9 @@ TEST_F(RestartPermitsTest, RequestMustNameExactlyOneExistingNode) {
   std::string answers;
   for (const auto& result : decision.response.responses) answers += Text(result) + "\n";
   EXPECT_EQ(answers,
-            "\nINVALID_REQUEST: One restart permit at a time can be asked for.\n"
-            "INVALID_CONFIG: dohle.restart.permit.until.ms is set for one broker only.\n"
-            "BROKER_ID_NOT_REGISTERED: No node with id 7 found.\n");
+            "\nINVALID_REQUEST: A request can acquire only one restart permit.\nINVALID_CONFIG: "
+            "dohle.restart.permit.until.ms can only be set for an individual broker or "
+            "controller.\nBROKER_ID_NOT_REGISTERED: No node with id 7 found.\n");
   EXPECT_EQ(decision.records.size(), 1u);
 }
 
@@ -201,8 +199,9 @@ TEST_F(RestartPermitsTest, RejectsInvalidExpiryTimes) {
   EXPECT_NE(Ask(0, cluster_.wall_ms + kLongestPermitMs + 1), "");
   kafka::IncrementalAlterConfigsRequest request;
   Add(&request, "0", "soon");
-  EXPECT_EQ(Text(IncrementalAlterConfigs(cluster_.Context(), request).response.responses.at(0)),
-            "INVALID_CONFIG: dohle.restart.permit.until.ms is a time in milliseconds, which 'soon' is not.");
+  EXPECT_EQ(
+      Text(IncrementalAlterConfigs(cluster_.Context(), request).response.responses.at(0)),
+      "INVALID_CONFIG: dohle.restart.permit.until.ms must be a timestamp in milliseconds, but it is 'soon'.");
 }
 
 TEST_F(RestartPermitsTest, AlterConfigsKeepsPermit) {
@@ -228,11 +227,11 @@ TEST_F(RestartPermitsTest, PermitHolderIsElectedOnlyAsLastResort) {
   RecordList records;
   EXPECT_TRUE(FenceBroker(cluster_.Context(), NodeId(1), &records));
   cluster_.Replay(records);
-  EXPECT_EQ(cluster_.Partition("t", 0).leader, NodeId(2)) << "0 would come first";
+  EXPECT_EQ(cluster_.Partition("t", 0).leader, NodeId(2)) << "broker 0 is preferred, but it holds a permit";
   records.clear();
   EXPECT_TRUE(FenceBroker(cluster_.Context(), NodeId(2), &records));
   cluster_.Replay(records);
-  EXPECT_EQ(cluster_.Partition("t", 0).leader, NodeId(0)) << "rather than nobody";
+  EXPECT_EQ(cluster_.Partition("t", 0).leader, NodeId(0)) << "no other replica can lead";
 }
 
 }  // namespace

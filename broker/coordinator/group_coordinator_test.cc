@@ -184,7 +184,7 @@ TEST_F(GroupCoordinatorTest, ServesOnlyLoadedPartitions) {
   EXPECT_EQ(CommitError(Commit("g", 1)), Code(ErrorCode::kCoordinatorLoadInProgress));
   kafka::HeartbeatRequest heartbeat;
   heartbeat.group_id = "g";
-  EXPECT_EQ(Do(coordinator_->Heartbeat(heartbeat, 4)).error_code, 0) << "while loading nobody is thrown out";
+  EXPECT_EQ(Do(coordinator_->Heartbeat(heartbeat, 4)).error_code, 0) << "no member is removed during loading";
   kafka::ListGroupsRequest list;
   EXPECT_EQ(Do(coordinator_->ListGroups(list)).error_code, Code(ErrorCode::kCoordinatorLoadInProgress));
   world_.RunFor(absl::Seconds(1));
@@ -303,7 +303,7 @@ TEST_F(GroupCoordinatorTest, LimitsQueuedWrites) {
   EXPECT_LT(refused, responses.size() * 2 / 3);
   EXPECT_EQ((*responses.back())->topics.at(0).partitions.at(0).error_code,
             Code(ErrorCode::kCoordinatorNotAvailable));
-  EXPECT_EQ(Fetched("g"), -1) << "reading goes on";
+  EXPECT_EQ(Fetched("g"), -1) << "reads still succeed";
   log_.delay = absl::Milliseconds(5);
   world_.RunFor(absl::Minutes(3));
   EXPECT_EQ(CommitError(Commit("g", 2)), 0);

@@ -305,7 +305,7 @@ void GroupOffsets::DeleteGroups(const Call& call, const std::vector<std::string_
       result.error_code = Code(group == nullptr ? ErrorCode::kGroupIdNotFound : ErrorCode::kNonEmptyGroup);
       continue;
     }
-    log::LimitedInfo(kModule, "group {}: deleted on request", id);
+    log::LimitedInfo(kModule, "Deleted group {} at the request of a client.", id);
     EraseAll(id, tombstones);
     // These records must be in the same write as the removal of the group.
     for (const std::string& key : group->foreign_keys) tombstones.records.push_back({key, std::nullopt});
@@ -390,7 +390,7 @@ bool GroupOffsets::Expire() {
     if (group.type == GroupType::kShare) continue;
     if (!ExpireGroup(group, tombstones) || group.type != GroupType::kClassic || !group.Is(GroupState::kEmpty))
       continue;
-    log::LimitedInfo(kModule, "group {}: removed, it is empty and its offsets have expired", id);
+    log::LimitedInfo(kModule, "Removed group {} because it is empty and its offsets have expired.", id);
     core_.RemoveGroup(id);
     Add(GroupTombstone(id), tombstones);
   }

@@ -37,8 +37,8 @@ void Membership::PrepareRebalance(Group& group, std::string_view reason) {
   core_.timers.Cancel(std::exchange(group.sync_timer, kNoTimer));
   const bool is_initial = group.Is(GroupState::kEmpty);
   group.TransitionTo(GroupState::kPreparingRebalance, core_.now.wall_ms);
-  log::LimitedInfo(kModule, "group {}: rebalance of generation {}: {}", group.id(), group.generation(),
-                   reason);
+  log::LimitedInfo(kModule, "Preparing to rebalance group {} in generation {}: {}", group.id(),
+                   group.generation(), reason);
   if (is_initial) {
     // More members are likely to join an empty group soon. Without a delay, each would cause a rebalance.
     const int32_t delay_ms = core_.config.group_initial_rebalance_delay_ms;
@@ -77,7 +77,8 @@ void Membership::CompleteJoin(Group& group) {
     if (!member.awaiting_join && !member.instance_id) absent.push_back(member.id);
   }
   for (const std::string& id : absent) {
-    log::LimitedInfo(kModule, "group {}: member {} has not rejoined, it is removed", group.id(), id);
+    log::LimitedInfo(kModule, "Removing member {1} from group {0} because it did not rejoin in time.",
+                     group.id(), id);
     Remove(group, id);
   }
   if (!group.ElectJoinedLeader() && !group.members().empty()) {
@@ -88,7 +89,7 @@ void Membership::CompleteJoin(Group& group) {
   }
   group.StartNextGeneration(core_.now.wall_ms);
   if (group.Is(GroupState::kEmpty)) {
-    log::LimitedInfo(kModule, "group {}: empty in generation {}", group.id(), group.generation());
+    log::LimitedInfo(kModule, "Group {} is empty in generation {}.", group.id(), group.generation());
     // If this write fails, the next coordinator loads the previous generation, whose members then expire.
     std::vector<Record> records;
     records.push_back(GroupRecord(group, {}));
@@ -99,8 +100,8 @@ void Membership::CompleteJoin(Group& group) {
 }
 
 void Membership::StartGeneration(Group& group) {
-  log::LimitedInfo(kModule, "group {}: generation {} with {} members", group.id(), group.generation(),
-                   group.members().size());
+  log::LimitedInfo(kModule, "Group {} has started generation {} with {} members.", group.id(),
+                   group.generation(), group.members().size());
   for (Member& member : group.members()) {
     if (const auto waiting = group.TakeAwaitingJoin(member)) {
       core_.Answer(*waiting, CurrentGeneration(group, member, group.IsLeader(member.id)));
@@ -179,8 +180,8 @@ ErrorCode Membership::LeaveOne(Group& group, const kafka::LeaveGroupRequest::Mem
     const ErrorCode error = group.ValidateMember(who.member_id, View(who.group_instance_id));
     if (error != ErrorCode::kNone) return error;
   }
-  log::LimitedInfo(kModule, "group {}: member {} leaves; client reason: {}", group.id(), who.member_id.view(),
-                   who.reason ? who.reason->view() : "not provided");
+  log::LimitedInfo(kModule, "Member {1} is leaving group {0}. Client reason: {2}", group.id(),
+                   who.member_id.view(), who.reason ? who.reason->view() : "not provided");
   Remove(group, who.member_id);
   return ErrorCode::kNone;
 }
@@ -241,11 +242,11 @@ void Membership::ExpireMember(Group& group, const TimerQueue::Due& due) {
 }
 
 void Membership::RemoveSilentMember(Group& group, std::string_view member_id) {
-  log::LimitedInfo(kModule, "group {}: member {} has been silent for its session time-out, it is removed",
+  log::LimitedInfo(kModule, "Removing member {1} from group {0} because its session has timed out.",
                    group.id(), member_id);
   Remove(group, member_id);
   if (group.Is(GroupState::kStable) || group.Is(GroupState::kCompletingRebalance)) {
-    PrepareRebalance(group, fmt::format("member {} has expired", member_id));
+    PrepareRebalance(group, fmt::format("the session of member {} has timed out", member_id));
   } else if (group.Is(GroupState::kPreparingRebalance) && group.HasAllMembersJoined()) {
     CompleteJoin(group);
   }
@@ -260,7 +261,8 @@ void Membership::OnLoaded() {
     if (group->members().size() > static_cast<size_t>(core_.config.group_max_size))
       oversized.push_back(group);
   }
-  for (Group* group : oversized) PrepareRebalance(*group, "the group is over group.max.size");
+  for (Group* group : oversized)
+    PrepareRebalance(*group, "the group has more members than group.max.size allows");
 }
 
 void Membership::ArmHeartbeat(Group& group, Member& member, int32_t timeout_ms) {

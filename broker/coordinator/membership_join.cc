@@ -90,7 +90,7 @@ void Membership::Join(const Call& call, const kafka::JoinGroupRequest& request) 
     // The members of this group used a protocol that Dohle does not serve, so none of them can be active. The
     // group is converted to a classic group.
     for (const std::string& key : group->foreign_keys) records.push_back({key, std::nullopt});
-    log::LimitedInfo(kModule, "group {}: becomes a classic group", group_id);
+    log::LimitedInfo(kModule, "Converting group {} to a classic group.", group_id);
     group = nullptr;
   }
   const bool is_new_group = group == nullptr;
@@ -190,8 +190,8 @@ void Membership::JoinAsNew(Group& group, Joining& joining) {
     AddMember(group, joining, std::move(member_id));
     return;
   }
-  log::LimitedInfo(kModule, "group {}: static member {} comes back, {} takes the place of {}", group.id(),
-                   request.group_instance_id->view(), member_id, *existing);
+  log::LimitedInfo(kModule, "Static member {1} has rejoined group {0}. Member {2} replaces member {3}.",
+                   group.id(), request.group_instance_id->view(), member_id, *existing);
   ReplaceStaticMember(group, joining, *existing, std::move(member_id));
 }
 
@@ -315,7 +315,7 @@ void Membership::UpdateMember(Group& group, Member& member, Joining& joining) {
   }
   group.AwaitJoin(member, joining.call.id);
   RebalanceOrCompleteJoin(
-      group, fmt::format("member {} joins again; client reason: {}", member.id, Reason(joining.request)));
+      group, fmt::format("member {} has rejoined; client reason: {}", member.id, Reason(joining.request)));
 }
 
 void Membership::ReplaceStaticMember(Group& group, Joining& joining, std::string old_id, std::string new_id) {
@@ -340,12 +340,12 @@ void Membership::ReplaceStaticMember(Group& group, Joining& joining, std::string
       if (group.protocol_name().value_or("") == group.SelectProtocol()) {
         StoreReplacedMember(group, joining, old, member, old_leader);
       } else {
-        PrepareRebalance(group, fmt::format("static member {} changes the protocol", member.id));
+        PrepareRebalance(group, fmt::format("static member {} has changed the protocol", member.id));
       }
       return;
     case GroupState::kCompletingRebalance:
       // The leader may have received the old member ID, and would then assign nothing to the new one.
-      PrepareRebalance(group, fmt::format("static member {} comes back during a rebalance", member.id));
+      PrepareRebalance(group, fmt::format("static member {} has rejoined during a rebalance", member.id));
       return;
     default:
       MaybeCompleteJoin(group);

@@ -157,7 +157,7 @@ void Membership::ExpirePendingSyncs(Group& group, int32_t generation) {
   if (!group.Is(GroupState::kCompletingRebalance) && !group.Is(GroupState::kStable)) return;
   const std::vector<std::string> late(group.pending_syncs().begin(), group.pending_syncs().end());
   for (const std::string& id : late) Remove(group, id);
-  PrepareRebalance(group, fmt::format("{} members did not ask for their assignment", late.size()));
+  PrepareRebalance(group, fmt::format("{} members did not send a SyncGroup request in time", late.size()));
 }
 
 }  // namespace dohle::coordinator

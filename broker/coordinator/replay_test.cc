@@ -373,7 +373,7 @@ TEST_F(RandomLife, ReplayReproducesState) {
     ASSERT_EQ(harness.waiting(), 0u) << history;
     ASSERT_EQ(harness.CompareWithReplay(rough_), "") << history;
   }
-  EXPECT_GT(generations, Scaled(7, 15)) << "the commands lead nowhere";
+  EXPECT_GT(generations, Scaled(7, 15)) << "the random commands make too little progress";
 }
 
 }  // namespace

@@ -68,8 +68,8 @@ std::string Play(const std::string& file) {
       commands += line + "\n";
     }
   }
-  EXPECT_EQ(commands, "") << "commands without expectation at the end";
-  EXPECT_NE(harness, nullptr) << "nothing happens in the file";
+  EXPECT_EQ(commands, "") << "the last commands have no expected output";
+  EXPECT_NE(harness, nullptr) << "the file contains no commands";
   if (harness != nullptr) {
     harness->Run("commit-writes");
     EXPECT_EQ(harness->CompareWithReplay(), "");

@@ -55,13 +55,13 @@ Status ReplayBatches(std::string_view batches, GroupShard* shard, UnreadableReco
     // The checksum does not cover the base offset, so an impossible value means that this copy is damaged.
     const int64_t base_offset = batch->base_offset().value();
     if (base_offset < 0 || base_offset >= INT64_MAX - INT32_MAX) {
-      return MakeStatus(StatusCode::kDataLoss, "a batch has the impossible base offset {}", base_offset);
+      return MakeStatus(StatusCode::kDataLoss, "a batch has the invalid base offset {}", base_offset);
     }
     const Status replayed = ReplayBatch(*batch, shard, unreadable);
     if (!replayed.ok() && unreadable != nullptr) unreadable->Add(batch->base_offset(), replayed);
   }
   DOHLE_RETURN_IF_ERROR(cursor.status());
-  if (!cursor.rest().empty()) return MakeStatus(StatusCode::kDataLoss, "the last batch is cut off");
+  if (!cursor.rest().empty()) return MakeStatus(StatusCode::kDataLoss, "the last batch is incomplete");
   return OkStatus();
 }
 

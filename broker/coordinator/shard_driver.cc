@@ -127,8 +127,8 @@ env::Task<void> ShardDriver::Load(uint64_t incarnation) {
     unreadable_records_ += unreadable.count;
     shard_ = std::move(shard);
     state_ = State::kActive;
-    log::Info(kModule, "loaded partition {}: {} groups, {} offsets, in {} ms", partition_.value(),
-              shard_->group_count(), shard_->offset_count(),
+    log::Info(kModule, "Loaded partition {} of __consumer_offsets with {} groups and {} offsets in {} ms.",
+              partition_.value(), shard_->group_count(), shard_->offset_count(),
               absl::ToInt64Milliseconds(parts_.clock.Now() - start));
     afterwards = Absorb(shard_->OnLoaded(Now()));
   }
@@ -156,7 +156,7 @@ env::Task<StatusOr<std::unique_ptr<GroupShard>>> ShardDriver::ReadLog(uint64_t i
     const Status replayed = co_await env::RunBlocking<Status>(parts_.blocking_pool, std::move(replay));
     if (!replayed.ok()) co_return MakeStatus(StatusCode::kDataLoss, "{}", Message(replayed));
     if (chunk->next_offset <= next && !chunk->at_end) {
-      co_return MakeStatus(StatusCode::kDataLoss, "nothing to read at offset {}", next.value());
+      co_return MakeStatus(StatusCode::kDataLoss, "the read at offset {} returned no records", next.value());
     }
     next = chunk->next_offset;
     at_end = chunk->at_end;
@@ -181,7 +181,7 @@ ShardDriver::Afterwards ShardDriver::Unload() {
   ++incarnation_;
   state_ = State::kInactive;
   if (shard_ != nullptr) {
-    log::Info(kModule, "unloaded partition {}", partition_.value());
+    log::Info(kModule, "Unloaded partition {} of __consumer_offsets.", partition_.value());
     Queue(shard_->OnUnloaded(), &afterwards);
     armed_ = env::MonotonicTime::Max();
     shard_.reset();
@@ -385,7 +385,7 @@ env::Task<void> ShardDriver::Flush(std::shared_ptr<ShardDriver> self, Batch batc
       if (appended.ok()) {
         afterwards = self->Absorb(self->shard_->OnWritten(next->last, *appended, self->Now()));
       } else {
-        log::LimitedWarning(kModule, "can't append to partition {} of __consumer_offsets: {}",
+        log::LimitedWarning(kModule, "Cannot append to partition {} of __consumer_offsets: {}",
                             self->partition_.value(), Message(appended.status()));
         // The queued writes depend on the state of the failed write, so they fail too.
         self->ForgetQueued();

@@ -60,7 +60,7 @@ StatusOr<std::string_view> CheckFetchedBatches(std::string_view records, raft::O
   }
   DOHLE_RETURN_IF_ERROR(cursor.status());
   records.remove_suffix(cursor.rest().size());
-  if (records.empty()) return MakeStatus(StatusCode::kDataLoss, "the response contains no whole batch");
+  if (records.empty()) return MakeStatus(StatusCode::kDataLoss, "the response contains no complete batch");
   return records;
 }
 

@@ -69,11 +69,11 @@ class RecordReplay {
 
   Status operator()(const kafka::TopicRecord& record) {
     if (image_.topics.by_id.Contains(record.topic_id)) {
-      return Contradiction(fmt::format("topic id {} exists already", ToString(record.topic_id)));
+      return Contradiction(fmt::format("topic id {} already exists", ToString(record.topic_id)));
     }
     std::string name(record.name.view());
     if (image_.topics.ids.Contains(name)) {
-      return Contradiction(fmt::format("topic {} exists already with another id", name));
+      return Contradiction(fmt::format("topic {} already exists with a different id", name));
     }
     image_.topics.ids.Set(name, record.topic_id);
     if (HasCollisionCharacters(name)) {
@@ -138,7 +138,7 @@ class RecordReplay {
     PartitionRegistration* partition = topic->partitions.FindMutable(PartitionIndex(record.partition_id));
     if (partition == nullptr) {
       return Contradiction(
-          fmt::format("change of unknown partition {}-{}", topic->name, record.partition_id));
+          fmt::format("the record changes the unknown partition {}-{}", topic->name, record.partition_id));
     }
     if (!changes_.everything) NoteElection(record, *partition);
     DOHLE_RETURN_IF_ERROR(Apply(record, partition));
@@ -244,7 +244,7 @@ class RecordReplay {
     DOHLE_RETURN_IF_ERROR(FindBroker(record.broker_id, record.broker_epoch, &broker));
     if (record.fenced < -1 || record.fenced > 1 || record.in_controlled_shutdown < 0 ||
         record.in_controlled_shutdown > 1) {
-      return Contradiction("unknown change of a broker registration");
+      return Contradiction("the record contains an unknown change to a broker registration");
     }
     if (record.fenced != 0) broker->fenced = record.fenced > 0;
     if (record.in_controlled_shutdown != 0) broker->in_controlled_shutdown = true;
@@ -317,14 +317,16 @@ class RecordReplay {
       ++changes_.elections_from_elr;
   }
   static Status UnknownTopic(const TopicId& id) {
-    return Contradiction(fmt::format("record for unknown topic id {}", ToString(id)));
+    return Contradiction(fmt::format("the record refers to the unknown topic id {}", ToString(id)));
   }
   Status FindBroker(int32_t id, int64_t epoch, BrokerRegistration** found) {
     BrokerRegistration* broker = image_.cluster.brokers.FindMutable(NodeId(id));
-    if (broker == nullptr) return Contradiction(fmt::format("record for unknown broker {}", id));
+    if (broker == nullptr)
+      return Contradiction(fmt::format("the record refers to the unknown broker {}", id));
     if (broker->epoch != BrokerEpoch(epoch)) {
-      return Contradiction(fmt::format("record for epoch {} of broker {}, which is at epoch {}", epoch, id,
-                                       broker->epoch.value()));
+      return Contradiction(
+          fmt::format("the record refers to epoch {} of broker {}, but the broker's epoch is {}", epoch, id,
+                      broker->epoch.value()));
     }
     changes_.brokers.insert(NodeId(id));
     *found = broker;

@@ -251,7 +251,7 @@ StatusOr<std::vector<std::string>> ReadBootstrapRecords(env::FileSystem& file_sy
     DOHLE_RETURN_IF_ERROR(reader.status());
   }
   if (!cursor.rest().empty() || records.empty()) {
-    return MakeStatus(StatusCode::kDataLoss, "{}: is no whole snapshot of bootstrap records", path);
+    return MakeStatus(StatusCode::kDataLoss, "{} is not a complete snapshot of bootstrap records", path);
   }
   return records;
 }

@@ -54,7 +54,7 @@ env::Task<void> KraftLog::HandOver(const Status& why) {
 void KraftLog::OnFailure(const Status& status) {
   if (!failure_.ok()) return;
   failure_ = status;
-  log::Error(kModule, "the metadata log failed and accepts nothing any more: {}", Message(status));
+  log::Error(kModule, "The metadata log has failed and no longer accepts writes: {}", Message(status));
   OnStepped();
   FailWaiters(MakeStatus(StatusCode::kUnavailable, "the metadata log failed: {}", Message(status)));
   for (CatchUp& waiting : std::exchange(catching_up_, {})) waiting.done->Set(Refusal());
@@ -131,7 +131,7 @@ env::Task<StatusOr<Offset>> KraftLog::Write(Decide decide) {
     options_.metrics.queue_time_us.Record(Us(began - arrived));
     if (Status refusal = Refusal(); !refusal.ok()) co_return refusal;
     if (!member_.raft().is_leader())
-      co_return MakeStatus(StatusCode::kUnavailable, "this node isn't the active controller");
+      co_return MakeStatus(StatusCode::kUnavailable, "this node is not the active controller");
     const WriteContext context{replay_.image(), log().log_end_offset(), member_.raft().epoch(), NowMs()};
     const EncodedRecords records = decide(context);
     if (!records.empty()) {
@@ -140,7 +140,7 @@ env::Task<StatusOr<Offset>> KraftLog::Write(Decide decide) {
       // The log is unchanged, and there may be space for the next write.
       if (MayPass(appended)) {
         co_await HandOver(appended);
-        co_return MakeStatus(StatusCode::kUnavailable, "the metadata log can't be written: {}",
+        co_return MakeStatus(StatusCode::kUnavailable, "the metadata log cannot be written: {}",
                              Message(appended));
       }
       if (!appended.ok()) {

@@ -23,12 +23,12 @@ TEST(KraftLogCluster, ThreeVotersElectReplicateAndFailOver) {
   ASSERT_TRUE(quorum.RunUntilLed(absl::Seconds(3)));
   const size_t first = *quorum.Leader();
   ASSERT_TRUE(quorum.RunUntilAcknowledged(20));
-  ASSERT_TRUE(quorum.RunUntilCaughtUp(absl::Seconds(2))) << "observers too";
+  ASSERT_TRUE(quorum.RunUntilCaughtUp(absl::Seconds(2))) << "observers must catch up too";
 
   const env::MonotonicTime killed = world.now();
   quorum.Crash(first, Death::kProcess);
   ASSERT_TRUE(quorum.RunUntilLed());
-  EXPECT_LT(world.now() - killed, absl::Milliseconds(300)) << "the refused connection tells";
+  EXPECT_LT(world.now() - killed, absl::Milliseconds(300)) << "the refused connection reveals the failure";
   EXPECT_NE(*quorum.Leader(), first);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(20));
   quorum.Start(first);
@@ -116,7 +116,7 @@ TEST(KraftLogCluster, PartitionedLeaderLosesUncommittedRecords) {
       absl::Seconds(20)));
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   world.RunFor(absl::Seconds(5));
-  EXPECT_FALSE(quorum.log(first).leader()->is_local) << "it has lost its majority";
+  EXPECT_FALSE(quorum.log(first).leader()->is_local) << "the leader has lost its majority";
   world.network().HealAll();
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
 }
@@ -177,7 +177,7 @@ TEST(KraftLogCluster, StaticVotersBecomeDynamicOnes) {
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   EXPECT_EQ(quorum.AddVoter(*quorum.Leader(), 3), 35) << "UNSUPPORTED_VERSION";
   EXPECT_TRUE(absl::IsFailedPrecondition(quorum.RaiseKraftVersion()))
-      << "followers haven't told of themselves";
+      << "the followers have not reported their directory ids";
   EXPECT_EQ(VotersWithDirectories(quorum), 0u);
   // The voters must report their directory IDs to each new leader.
   quorum.Crash(*quorum.Leader(), Death::kProcess);
@@ -193,7 +193,7 @@ TEST(KraftLogCluster, StaticVotersBecomeDynamicOnes) {
   const Status raised = quorum.RaiseKraftVersion();
   ASSERT_TRUE(raised.ok()) << raised;
   EXPECT_EQ(VotersWithDirectories(quorum), 3u);
-  EXPECT_TRUE(quorum.RaiseKraftVersion().ok()) << "it is so already";
+  EXPECT_TRUE(quorum.RaiseKraftVersion().ok()) << "the version is already set";
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
   for (size_t i = 0; i < 4; ++i) EXPECT_EQ(quorum.log(i).cache().Current()->features.kraft_version, 1) << i;
@@ -237,7 +237,7 @@ TEST(KraftLogCluster, ControllersJoinAutomatically) {
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
   quorum.Crash(*quorum.Leader(), Death::kProcess);
-  ASSERT_TRUE(quorum.RunUntilAcknowledged(10)) << "it counts";
+  ASSERT_TRUE(quorum.RunUntilAcknowledged(10)) << "the new voter counts toward the majority";
 }
 
 TEST(KraftLogCluster, FiveVotersSurviveTwoFailures) {
@@ -270,7 +270,7 @@ TEST(KraftLogCluster, VotersAreAddedAndRemoved) {
   TestQuorum quorum(world, {.voters = 1, .observers = 2, .all_controllers = true});
   quorum.Start(0);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
-  EXPECT_EQ(quorum.AddVoter(0, 1), 7) << "nobody answers there: REQUEST_TIMED_OUT";
+  EXPECT_EQ(quorum.AddVoter(0, 1), 7) << "the new voter is unreachable: REQUEST_TIMED_OUT";
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
   world.RunFor(absl::Seconds(1));
@@ -340,7 +340,7 @@ TEST(KraftLogCluster, FormerLeaderWithoutCommitsPublishesCompleteFirstImage) {
   env::SimWorld world(15);
   TestQuorum quorum(world, {.voters = 3, .name_bytes = 20'000});
   quorum.StartAll();
-  ASSERT_TRUE(quorum.RunUntilAcknowledged(120)) << "more than is replayed at a time";
+  ASSERT_TRUE(quorum.RunUntilAcknowledged(120)) << "the records need several replay steps";
   quorum.set_writing(false);
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
   const LeaderEpoch before = quorum.log(0).Describe().leader_epoch;
@@ -355,7 +355,8 @@ TEST(KraftLogCluster, FormerLeaderWithoutCommitsPublishesCompleteFirstImage) {
   ASSERT_TRUE(world.RunUntil([&] { return leads(0) || leads(1); }, absl::Seconds(5)));
   const size_t first = leads(0) ? 0 : 1;
   quorum.Crash(1 - first, Death::kProcess);
-  ASSERT_TRUE(world.RunUntil([&] { return !leads(first); }, absl::Seconds(10))) << "it has no majority";
+  ASSERT_TRUE(world.RunUntil([&] { return !leads(first); }, absl::Seconds(10)))
+      << "the leader has no majority";
   EXPECT_EQ(quorum.log(first).applied_offset(), Offset(-1));
 
   for (size_t i = 0; i < 3; ++i) {
@@ -425,7 +426,7 @@ void RunFaults(uint64_t seed) {
   world.network().set_loss_chance(0);
   for (size_t node = 0; node < quorum.size(); ++node) quorum.node(node).disk().ClearFaults();
   quorum.StartAll();
-  ASSERT_TRUE(quorum.RunUntilAcknowledged(5, absl::Seconds(60))) << "nobody leads";
+  ASSERT_TRUE(quorum.RunUntilAcknowledged(5, absl::Seconds(60))) << "there is no leader";
   ASSERT_TRUE(quorum.RunUntilCaughtUp(absl::Seconds(60)));
 }
 

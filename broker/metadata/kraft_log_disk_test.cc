@@ -21,7 +21,7 @@ TEST(KraftLogDisk, VoterWithFullDiskVotesAgainWhenSpaceIsFreed) {
   disk.set_capacity(disk.used_bytes());
   quorum.Crash(first, Death::kProcess);
   world.RunFor(absl::Seconds(10));
-  EXPECT_FALSE(quorum.Leader()) << "one of two can neither vote nor lead";
+  EXPECT_FALSE(quorum.Leader()) << "one of the two voters can neither vote nor lead";
   EXPECT_FALSE(quorum.log(full).Describe().failed);
 
   // The other two voters form a majority, and the voter with the full disk still learns of the new leader.
@@ -34,7 +34,7 @@ TEST(KraftLogDisk, VoterWithFullDiskVotesAgainWhenSpaceIsFreed) {
   disk.set_capacity(uint64_t{1} << 40);
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
   quorum.Crash(*quorum.Leader(), Death::kProcess);
-  ASSERT_TRUE(quorum.RunUntilAcknowledged(10)) << "its vote is needed";
+  ASSERT_TRUE(quorum.RunUntilAcknowledged(10)) << "the node's vote is needed";
 }
 
 TEST(KraftLogDisk, ElectedVoterWithFullDiskStepsDown) {
@@ -174,7 +174,7 @@ TEST_F(KraftLogSnapshotTest, IsInstalledWithoutSpaceForNewSegment) {
       {.pattern = "*.log", .op = env::DiskOp::kOpen, .kind = env::DiskFaultKind::kNoSpace});
   world.RunFor(absl::Seconds(3));
   EXPECT_FALSE(quorum.log(3).Describe().failed);
-  EXPECT_GT(quorum.log(3).Describe().log_end_offset, Offset(0)) << "it has the snapshot";
+  EXPECT_GT(quorum.log(3).Describe().log_end_offset, Offset(0)) << "the node has the snapshot";
   quorum.node(3).disk().ClearFaults();
   EXPECT_TRUE(quorum.RunUntilCaughtUp());
 }

@@ -39,7 +39,7 @@ Status KraftLog::Load() {
   const raft::VoterSet& voters = member_.control().Latest().voters;
   if (voters.voters.empty() && options_.bootstrap_servers.empty()) {
     return MakeStatus(StatusCode::kFailedPrecondition,
-                      "{}: no voters are known: format the directory with --standalone, or set "
+                      "{}: no voters are known. Format the directory with --standalone, or set "
                       "controller.quorum.voters or controller.quorum.bootstrap.servers",
                       member_.store().directory());
   }
@@ -47,7 +47,8 @@ Status KraftLog::Load() {
     // The only voter will commit everything that is in its log, so it keeps the replayed state.
     replay_.set_control(member_.control().Latest());
   } else if (options_.transport == nullptr) {
-    return MakeStatus(StatusCode::kInvalidArgument, "a quorum of several members can't do without a network");
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "a metadata quorum with several members requires a network transport");
   } else {
     // The tail of the log may be uncommitted. It is replayed again when the high watermark is known.
     replay_ = loaded_;

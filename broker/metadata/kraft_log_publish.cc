@@ -70,9 +70,9 @@ void KraftLog::OnLeaderChange(raft::KnownLeader leader, bool led) {
   own_epoch_start_.reset();
   if (led) {
     RestartReplay();
-    FailWaiters(
-        MakeStatus(StatusCode::kUnavailable,
-                   "this node leads the metadata quorum no more: the change may or may not be committed"));
+    FailWaiters(MakeStatus(StatusCode::kUnavailable,
+                           "this node is no longer the leader of the metadata quorum, so the change may or "
+                           "may not have been committed"));
     TellDrained();
   }
   Announce(std::move(leader), false);

@@ -33,7 +33,7 @@ env::Task<void> KraftLog::SnapshotInBackground(Hold) { co_await SnapshotNow(); }
 env::Task<void> KraftLog::SnapshotNow() {
   const StatusOr<raft::OffsetAndEpoch> taken = co_await TakeSnapshot();
   if (taken.ok()) co_return;
-  log::Warning("metadata", "no snapshot of the metadata could be written, the log grows on: {}",
+  log::Warning("metadata", "Cannot write a metadata snapshot, so the metadata log keeps growing: {}",
                Message(taken.status()));
 }
 
@@ -75,7 +75,7 @@ env::Task<StatusOr<raft::OffsetAndEpoch>> KraftLog::TakeSnapshot() {
     if (!deleted.ok()) co_return deleted;
     member_.control().ForgetBelow(log().log_start_offset());
   }
-  log::Info("metadata", "wrote a snapshot of the metadata up to offset {}", id.offset.value());
+  log::Info("metadata", "Wrote a metadata snapshot up to offset {}.", id.offset.value());
   co_return id;
 }
 

@@ -28,7 +28,7 @@ Status LogReplay::Apply(const kafka::RecordBatchView& batch) {
   kafka::Record record;
   while (reader->Next(&record)) {
     if (!record.value.has_value()) {
-      return MakeStatus(StatusCode::kDataLoss, "record without value at offset {} of the metadata log",
+      return MakeStatus(StatusCode::kDataLoss, "the record at offset {} of the metadata log has no value",
                         record.offset.value());
     }
     if (batch.is_control()) {
@@ -58,15 +58,17 @@ Status LogReplay::ApplyRecord(std::string_view framed) {
   switch (TypeOf(framed)) {
     case kafka::BeginTransactionRecord::kMetadataRecordType:
       if (in_transaction())
-        return MakeStatus(StatusCode::kDataLoss, "transaction begins within a transaction");
+        return MakeStatus(StatusCode::kDataLoss, "a transaction begins while another one is open");
       before_transaction_ = delta_;
       break;
     case kafka::EndTransactionRecord::kMetadataRecordType:
-      if (!in_transaction()) return MakeStatus(StatusCode::kDataLoss, "end of no transaction");
+      if (!in_transaction())
+        return MakeStatus(StatusCode::kDataLoss, "the record ends a transaction, but none is open");
       before_transaction_.reset();
       break;
     case kafka::AbortTransactionRecord::kMetadataRecordType:
-      if (!in_transaction()) return MakeStatus(StatusCode::kDataLoss, "abort of no transaction");
+      if (!in_transaction())
+        return MakeStatus(StatusCode::kDataLoss, "the record aborts a transaction, but none is open");
       delta_ = std::move(*before_transaction_);
       before_transaction_.reset();
       break;

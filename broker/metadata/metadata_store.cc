@@ -61,8 +61,8 @@ Status MetadataStore::FitToSnapshot() {
   }
   if (log_->log_start_offset() <= latest.offset) return OkStatus();
   return MakeStatus(StatusCode::kDataLoss,
-                    "{}: the log begins at offset {}, but there is no snapshot of what was before",
-                    directory_, log_->log_start_offset().value());
+                    "{}: the log begins at offset {}, but no snapshot covers the earlier records", directory_,
+                    log_->log_start_offset().value());
 }
 
 raft::OffsetAndEpoch MetadataStore::End() const {
@@ -125,7 +125,8 @@ StatusOr<Offset> MetadataStore::Read(Offset from, Offset end, uint64_t max_bytes
     next = batch->next_offset();
   }
   if (next == from && from < end) {
-    return MakeStatus(StatusCode::kDataLoss, "{}: no whole batch at offset {}", directory_, next.value());
+    return MakeStatus(StatusCode::kDataLoss, "{}: there is no complete batch at offset {}", directory_,
+                      next.value());
   }
   return next;
 }

@@ -24,9 +24,9 @@ TEST(OwnLifeTest, BeginsWithFirstImageThatContainsOwnRegistration) {
   EXPECT_FALSE(life.begun());
   EXPECT_TRUE(life.Begins(Registered(kOurs)));
   EXPECT_TRUE(life.begun());
-  EXPECT_FALSE(life.Begins(Registered(kOurs))) << "it begins once";
+  EXPECT_FALSE(life.Begins(Registered(kOurs))) << "the registration is reported only once";
   EXPECT_FALSE(life.Begins(MetadataImage()));
-  EXPECT_TRUE(life.begun()) << "also where it is unregistered";
+  EXPECT_TRUE(life.begun()) << "even after the broker is unregistered";
 }
 
 TEST(OwnLifeTest, ZeroIncarnationCountsAsRegistered) {

@@ -177,9 +177,10 @@ env::Task<bool> QuorumFollower::Fetch(const Plan& plan) {
 env::Task<bool> QuorumFollower::TakeAnswer(const Plan& plan, const kafka::FetchResponse& message) {
   std::optional<raft::FetchResponse> response = FromWire(message, member_.names());
   if (!response) {
-    log::Warning(kModule, "{} refuses to be fetched from with error {}", env::ToString(plan.endpoint),
-                 message.error_code);
-    co_await TellFailure(plan, MakeStatus(StatusCode::kInvalidArgument, "error {}", message.error_code));
+    log::Warning(kModule, "The node at {} rejected a fetch of the metadata log with error code {}.",
+                 env::ToString(plan.endpoint), message.error_code);
+    co_await TellFailure(
+        plan, MakeStatus(StatusCode::kInvalidArgument, "the response has error code {}", message.error_code));
     co_return false;
   }
   Fetched fetched{RecordsOf(message), std::nullopt, false};
@@ -230,7 +231,7 @@ env::Task<void> QuorumFollower::AskForChange(const Plan& plan) {
   std::string_view what;
   switch (plan.change->kind) {
     case Kind::kUpdate: {
-      what = "take over this voter's endpoints";
+      what = "update this voter's endpoints";
       kafka::UpdateRaftVoterRequest request = ToWire(voter, plan.target.epoch, member_.names());
       error = co_await Ask<kafka::UpdateRaftVoterResponse>(plan, std::move(request), request.kVersions);
       break;
@@ -245,7 +246,7 @@ env::Task<void> QuorumFollower::AskForChange(const Plan& plan) {
       break;
     }
     case Kind::kRemove: {
-      what = "remove the voter that this node was with another directory";
+      what = "remove the voter that has this node's id and an old directory id";
       kafka::RemoveRaftVoterRequest request = RemovalToWire(voter.key, member_.names());
       error = co_await Ask<kafka::RemoveRaftVoterResponse>(plan, std::move(request), request.kVersions);
       break;
@@ -262,16 +263,17 @@ env::Task<void> QuorumFollower::AskForChange(const Plan& plan) {
   }
   if (is_static) co_return;
   if (done) {
-    log::Info(kModule, "asked the leader of the metadata quorum to {}", what);
+    log::Info(kModule, "The leader of the metadata quorum accepted the request to {}.", what);
   } else {
-    log::Warning(kModule, "the leader of the metadata quorum doesn't {}: {}", what, kafka::Name(*error));
+    log::Warning(kModule, "The leader of the metadata quorum rejected the request to {}: {}", what,
+                 kafka::Name(*error));
   }
 }
 
 // ---- Snapshots
 
 env::Task<bool> QuorumFollower::FetchSnapshot(const Plan& plan, raft::OffsetAndEpoch id) {
-  log::Info(kModule, "fetches the snapshot of the metadata up to offset {}", id.offset.value());
+  log::Info(kModule, "Fetching the metadata snapshot that ends at offset {}.", id.offset.value());
   Download download{id, member_.store().SnapshotPath(id) + ".part"};
   Status status = co_await FetchPieces(plan, &download);
   if (status.ok()) status = co_await Install(plan, &download);
@@ -283,7 +285,7 @@ env::Task<bool> QuorumFollower::FetchSnapshot(const Plan& plan, raft::OffsetAndE
   };
   (void)co_await env::RunBlocking<Status>(*member_.options().blocking_pool, std::move(remove));
   if (absl::IsCancelled(status)) co_return true;
-  log::Warning(kModule, "the snapshot of the metadata can't be fetched: {}", Message(status));
+  log::Warning(kModule, "Cannot fetch the metadata snapshot: {}", Message(status));
   if (absl::IsFailedPrecondition(status)) {
     // This error does not mean that the leader is down. The pause is longer than the usual backoff, because a
     // disk can stay full for a long time.
@@ -324,7 +326,8 @@ env::Task<StatusOr<std::string>> QuorumFollower::TakePiece(const Plan& plan,
                                                            const kafka::FetchSnapshotResponse& message,
                                                            Download* download) {
   const std::optional<raft::FetchResponse> response = FromWire(message, member_.names());
-  if (!response) co_return MakeStatus(StatusCode::kInvalidArgument, "error {}", message.error_code);
+  if (!response)
+    co_return MakeStatus(StatusCode::kInvalidArgument, "the response has error code {}", message.error_code);
   {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
     if (!Holds(plan)) co_return MakeStatus(StatusCode::kCancelled, "the leader has changed");
@@ -334,7 +337,7 @@ env::Task<StatusOr<std::string>> QuorumFollower::TakePiece(const Plan& plan,
   }
   const auto& piece = message.topics[0].partitions[0];
   if (response->error != raft::RaftError::kNone)
-    co_return MakeStatus(StatusCode::kFailedPrecondition, "error {}", piece.error_code);
+    co_return MakeStatus(StatusCode::kFailedPrecondition, "the response has error code {}", piece.error_code);
   const std::string_view bytes = piece.unaligned_records.contiguous();
   const uint64_t end = download->position + bytes.size();
   const raft::OffsetAndEpoch id{Offset(piece.snapshot_id.end_offset), LeaderEpoch(piece.snapshot_id.epoch)};
@@ -346,8 +349,8 @@ env::Task<StatusOr<std::string>> QuorumFollower::TakePiece(const Plan& plan,
   if (id != download->id || piece.position != static_cast<int64_t>(download->position) || bytes.empty() ||
       piece.size < static_cast<int64_t>(end)) {
     co_return MakeStatus(StatusCode::kFailedPrecondition,
-                         "a piece that wasn't asked for: {} of {} bytes at {}", bytes.size(), piece.size,
-                         piece.position);
+                         "the leader sent an unexpected chunk of {} bytes (snapshot size {}, position {})",
+                         bytes.size(), piece.size, piece.position);
   }
   download->complete = piece.size == static_cast<int64_t>(end);
   co_return std::string(bytes);

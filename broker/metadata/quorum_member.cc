@@ -185,7 +185,8 @@ env::Task<bool> QuorumMember::StoreElection() {
 void QuorumMember::TellNoRoom(const Status& status) {
   if (NowMs() - no_room_told_ms_ < kNoRoomLogMs) return;
   no_room_told_ms_ = NowMs();
-  log::Error(kModule, "the metadata log takes nothing until its disk can be written: {}", Message(status));
+  log::Error(kModule, "The metadata log accepts no records until its disk is writable again: {}",
+             Message(status));
 }
 
 Status QuorumMember::PerformAtOnce(const raft::Effect& effect, Fetched* fetched, raft::Effects* more) {
@@ -194,7 +195,7 @@ Status QuorumMember::PerformAtOnce(const raft::Effect& effect, Fetched* fetched,
     return store_.log().AssignEpochStart(leader->epoch, store_.end_offset());
   }
   if (const auto* changed = std::get_if<raft::LeaderChanged>(&effect)) {
-    log::Info(kModule, "the metadata quorum is led by {} in epoch {}", changed->leader.value(),
+    log::Info(kModule, "The leader of the metadata quorum is node {} in epoch {}.", changed->leader.value(),
               changed->epoch.value());
     raft::KnownLeader known = LeaderInLane();
     // The state machine may already have moved on to a later leader or epoch.

@@ -30,12 +30,13 @@ StatusOr<uint64_t> QuorumMember::AppendAsLeader(std::string batch, raft::Effects
 Status QuorumMember::BeginToLead(const raft::AppendLeaderChange& change, raft::Effects* more) {
   const Offset begin = store_.end_offset();
   Status status;
-  if (unstored_) status = MakeStatus(StatusCode::kResourceExhausted, "there is no room for quorum-state");
+  if (unstored_)
+    status = MakeStatus(StatusCode::kResourceExhausted, "there is no disk space for the quorum-state file");
   if (status.ok()) status = AppendLeaderChangeBatch(change, more);
   if (status.ok()) status = handler_.OnBecomeLeader(more);
   if (status.ok()) {
-    log::Info(kModule, "leads the metadata quorum in epoch {} from offset {}", change.epoch.value(),
-              begin.value());
+    log::Info(kModule, "This node has become the leader of the metadata quorum in epoch {} at offset {}.",
+              change.epoch.value(), begin.value());
   }
   if (!MayPass(status)) return status;
   // Another voter may have disk space. Otherwise, this node is elected again and retries.
@@ -106,8 +107,8 @@ Status QuorumMember::AppendFetched(Fetched* fetched, raft::Effects* more) {
     if (MayPass(status)) {
       TellNoRoom(status);
     } else {
-      log::Warning(kModule, "can't append what the leader sent for offset {}: {}", before.value(),
-                   Message(status));
+      log::Warning(kModule, "Cannot append the metadata records that the leader sent for offset {}: {}",
+                   before.value(), Message(status));
     }
     return OkStatus();
   }
@@ -139,7 +140,8 @@ env::Task<Status> QuorumMember::Truncate(Offset offset, Fetched* fetched, raft::
     co_return OkStatus();
   }
   if (!status.ok()) co_return status;
-  log::Info(kModule, "cut the metadata log from offset {} to {}", before.value(), offset.value());
+  log::Info(kModule, "Truncated the metadata log from offset {} to offset {}.", before.value(),
+            offset.value());
   Append(Step(raft::Truncated{store_.End()}), more);
   if (control_.TruncateTo(offset)) Append(Step(VotersSince(control_.latest_offset())), more);
   co_return status;

@@ -23,7 +23,7 @@ env::Task<void> DialFor(env::Transport* transport, env::Executor* executor, env:
   dialled->Set(std::move(opened));
 }
 
-Status Closed() { return MakeStatus(StatusCode::kUnavailable, "this node stops"); }
+Status Closed() { return MakeStatus(StatusCode::kUnavailable, "this node is stopping"); }
 
 }  // namespace
 
@@ -44,8 +44,10 @@ StatusOr<int16_t> QuorumPeers::Choose(const Link& link, kafka::ApiKey key, kafka
   const kafka::VersionRange theirs = spoken == link.versions.end() ? kafka::VersionRange() : spoken->second;
   const int16_t best = std::min(wanted.max, theirs.max);
   if (best >= std::max(wanted.min, theirs.min)) return best;
-  return MakeStatus(StatusCode::kUnimplemented, "versions {}-{} of API {} are spoken there, not {}-{}",
-                    theirs.min, theirs.max, static_cast<int>(key), wanted.min, wanted.max);
+  return MakeStatus(
+      StatusCode::kUnimplemented,
+      "the peer supports versions {}-{} of API {}, but this node needs one of the versions {}-{}", theirs.min,
+      theirs.max, static_cast<int>(key), wanted.min, wanted.max);
 }
 
 env::Task<QuorumPeers::Opened> QuorumPeers::Dial(env::Endpoint to) {

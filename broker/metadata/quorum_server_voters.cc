@@ -38,19 +38,19 @@ Response Answer(ErrorCode code, std::string message) {
 std::string MessageOf(RaftError error, const raft::ReplicaKey& voter) {
   switch (error) {
     case RaftError::kNotLeaderOrFollower:
-      return "This node doesn't lead the metadata quorum.";
+      return "This node is not the leader of the metadata quorum.";
     case RaftError::kUnsupportedVersion:
-      return "Cluster doesn't support changes of the voters with kraft.version 0.";
+      return "The set of voters cannot be changed while kraft.version is 0. Upgrade kraft.version first.";
     case RaftError::kDuplicateVoter:
       return fmt::format("The voter id {} is already part of the set of voters.", voter.id.value());
     case RaftError::kVoterNotFound:
-      return fmt::format("Voter {} with directory {} isn't part of the set of voters.", voter.id.value(),
+      return fmt::format("Voter {} with directory id {} is not part of the set of voters.", voter.id.value(),
                          ToString(voter.directory_id));
     case RaftError::kRequestTimedOut:
-      return "Another change of the voters is under way, the voter isn't caught up, or the change wasn't "
+      return "Another voter change is in progress, the voter is not caught up, or the change was not "
              "committed in time.";
     default:
-      return "The set of voters can't be changed so.";
+      return "The requested change to the set of voters is not valid.";
   }
 }
 
@@ -79,13 +79,13 @@ env::Task<QuorumServer::Verdict> QuorumServer::CheckNewVoter(const raft::Voter& 
   Verdict verdict;
   if (!(*range).ok()) {
     verdict = {RaftError::kRequestTimedOut,
-               fmt::format("Aborted add voter operation since {} didn't answer "
-                           "ApiVersions: {}",
+               fmt::format("Aborted add voter operation since the ApiVersions request to {} failed: {}",
                            env::ToString(*endpoint), Message((*range).status()))};
   } else if (!(**range).contains(kraft_version)) {
-    verdict = {RaftError::kInvalidRequest,
-               fmt::format("Aborted add voter operation since kraft.version {} isn't supported by it",
-                           kraft_version)};
+    verdict = {
+        RaftError::kInvalidRequest,
+        fmt::format("Aborted add voter operation since the new voter does not support kraft.version {}",
+                    kraft_version)};
   }
   co_return verdict;
 }
@@ -192,14 +192,14 @@ env::Task<Status> QuorumServer::RaiseKraftVersion(int16_t level, bool validate_o
       co_return OkStatus();
     case RaftError::kVoterNotFound:
       co_return MakeStatus(StatusCode::kFailedPrecondition,
-                           "Not all voters have told the active controller their directory ids yet.");
+                           "Not all voters have reported their directory ids to the active controller yet.");
     case RaftError::kUnsupportedVersion:
-      co_return MakeStatus(StatusCode::kFailedPrecondition, "Not all voters support it.");
+      co_return MakeStatus(StatusCode::kFailedPrecondition, "Not all voters support this version.");
     case RaftError::kRequestTimedOut:
       co_return MakeStatus(StatusCode::kDeadlineExceeded,
-                           "another change of the voters is under way, or this one wasn't committed in time");
+                           "another voter change is in progress, or this change was not committed in time");
     default:
-      co_return MakeStatus(StatusCode::kUnavailable, "this node isn't the active controller");
+      co_return MakeStatus(StatusCode::kUnavailable, "this node is not the active controller");
   }
 }
 

@@ -104,13 +104,13 @@ Status ReadSnapshot(env::FileSystem& file_system, const SnapshotFile& file, LogR
   kafka::BatchCursor cursor(bytes);
   while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
     if (replay->saw_footer())
-      return MakeStatus(StatusCode::kDataLoss, "{}: goes on behind its footer", file.path);
+      return MakeStatus(StatusCode::kDataLoss, "{} has data after the snapshot footer", file.path);
     if (const Status status = replay->Apply(*batch); !status.ok()) {
       return MakeStatus(status.code(), "{}: {}", file.path, Message(status));
     }
   }
   if (!cursor.rest().empty() || !replay->saw_header() || !replay->saw_footer() || replay->in_transaction()) {
-    return MakeStatus(StatusCode::kDataLoss, "{}: is no whole snapshot", file.path);
+    return MakeStatus(StatusCode::kDataLoss, "{} is not a complete snapshot", file.path);
   }
   replay->Advance({file.id.offset - 1, file.id.epoch, replay->snapshot_timestamp_ms()});
   return OkStatus();

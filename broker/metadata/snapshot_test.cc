@@ -166,7 +166,7 @@ TEST_F(SnapshotTest, ALogWithoutVotersIsRefused) {
   ASSERT_TRUE(Format().ok());
   options.node_id = NodeId(2);
   EXPECT_EQ(MetadataLog::Open(options).status().code(), StatusCode::kInvalidArgument)
-      << "others vote, and there is no way to them";
+      << "the other voters are unreachable without a network";
 }
 
 TEST(MetadataVersion, NamesAndReleases) {

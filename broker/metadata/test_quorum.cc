@@ -160,11 +160,10 @@ class TestQuorum::Watch : public MetadataPublisher, public QuorumListener {
     EXPECT_EQ(update.before->topics.by_id.size(), topics_) << "node " << id_.value();
     EXPECT_GE(topics, topics_) << "node " << id_.value();
     if (last_end_ == Offset(-1) && !quorum_.cut_) {
-      EXPECT_GE(topics, acknowledged_before_)
-          << "node " << id_.value() << " begins with half of what there is";
+      EXPECT_GE(topics, acknowledged_before_) << "node " << id_.value() << " starts with an incomplete image";
     }
     EXPECT_EQ(quorum_.history_.emplace(end, topics).first->second, topics)
-        << "node " << id_.value() << " has another history up to offset " << end.value();
+        << "node " << id_.value() << " has a different history up to offset " << end.value();
     last_end_ = end;
     topics_ = topics;
     co_return;
@@ -238,9 +237,9 @@ void TestQuorum::ReplaceDisk(size_t i) {
 
 Status TestQuorum::RaiseKraftVersion(bool validate_only) {
   const std::optional<size_t> leader = Leader();
-  if (!leader) return MakeStatus(StatusCode::kUnavailable, "nobody leads");
+  if (!leader) return MakeStatus(StatusCode::kUnavailable, "there is no leader");
   const auto raised = Await(*leader, log(*leader).RaiseKraftVersion(1, validate_only));
-  return raised.value_or(MakeStatus(StatusCode::kDeadlineExceeded, "not in time"));
+  return raised.value_or(MakeStatus(StatusCode::kDeadlineExceeded, "timed out"));
 }
 
 TestQuorum::~TestQuorum() {
@@ -365,7 +364,7 @@ std::optional<Status> TestQuorum::Stop(size_t i, absl::Duration limit) {
 
 StatusOr<raft::OffsetAndEpoch> TestQuorum::TakeSnapshot(size_t i) {
   auto taken = Await(i, members_[i]->log->TakeSnapshot());
-  if (!taken) return MakeStatus(StatusCode::kDeadlineExceeded, "no snapshot in time");
+  if (!taken) return MakeStatus(StatusCode::kDeadlineExceeded, "timed out waiting for a snapshot");
   return *taken;
 }
 
@@ -403,7 +402,7 @@ Status TestQuorum::LeaveTransactionOpen(size_t i, const std::string& topic) {
     return records;
   };
   const auto written = Await(i, members_[i]->log->Write(std::move(begin)));
-  return written ? written->status() : MakeStatus(StatusCode::kDeadlineExceeded, "not in time");
+  return written ? written->status() : MakeStatus(StatusCode::kDeadlineExceeded, "timed out");
 }
 
 bool TestQuorum::HasTopic(size_t i, const std::string& topic) const {

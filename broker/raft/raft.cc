@@ -9,11 +9,10 @@ StatusOr<Raft> Raft::Create(RaftConfig config) {
   DOHLE_CHECK(config.log != nullptr);
   const LeaderEpoch log_epoch = config.log->End().epoch;
   if (config.persisted.epoch < log_epoch) {
-    return MakeStatus(
-        StatusCode::kFailedPrecondition,
-        "quorum-state is at epoch {}, behind the metadata log at epoch {}: one of them belongs to "
-        "another time",
-        config.persisted.epoch.value(), log_epoch.value());
+    return MakeStatus(StatusCode::kFailedPrecondition,
+                      "quorum-state has epoch {}, which is older than epoch {} of the metadata log. One of "
+                      "them may have been restored from a different point in time",
+                      config.persisted.epoch.value(), log_epoch.value());
   }
   return Raft(std::make_unique<Machine>(std::move(config)));
 }

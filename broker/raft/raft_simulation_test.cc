@@ -157,13 +157,13 @@ class Run {
     network = SimNetwork();
     cluster_.StartAll();
     if (!cluster_.RunUntil([this] { return LeaderOfAll(); }, kHealWithinMs)) {
-      stuck_ = "liveness: no leader of all in time";
+      stuck_ = "liveness: the nodes did not agree on a leader in time";
       return;
     }
     cluster_.Write(*cluster_.leader());
     // This leader may still be replaced, in which case its successor's log is the reference.
     if (!cluster_.RunUntil([this] { return AllHaveAll(); }, kHealWithinMs)) {
-      stuck_ = "liveness: not all have what was written in time";
+      stuck_ = "liveness: not all nodes received the records in time";
     }
   }
 
@@ -207,13 +207,14 @@ std::optional<std::string> RunSeeds(SimOptions options, uint64_t first, uint64_t
     if (options.traced) fmt::print("{}", run.cluster().trace());
     if (!failure.has_value()) continue;
     if (safety_only && !run.cluster().violation().has_value()) continue;
-    return fmt::format("seed {}, at {} ms: {}\nrepeat with DOHLE_SEED={} tests/run QuorumsKeepTheirPromises",
-                       seed, run.cluster().now_ms(), *failure, seed);
+    return fmt::format(
+        "seed {}, at {} ms: {}\nrepeat with DOHLE_SEED={} tests/run InvariantsHoldUnderRandomFaults", seed,
+        run.cluster().now_ms(), *failure, seed);
   }
   return std::nullopt;
 }
 
-TEST(RaftSimulation, QuorumsKeepTheirPromises) {
+TEST(RaftSimulation, InvariantsHoldUnderRandomFaults) {
   const auto only = NumberFromEnvironment("DOHLE_SEED");
   const uint64_t first = only.value_or(NumberFromEnvironment("DOHLE_SIM_FIRST").value_or(1));
   const uint64_t seeds = only ? 1 : NumberFromEnvironment("DOHLE_SIM_SEEDS").value_or(60);
@@ -241,7 +242,7 @@ struct Lack {
 
 class RaftRulesAreNeeded : public testing::TestWithParam<Lack> {};
 
-TEST_P(RaftRulesAreNeeded, TheSimulationSeesTheLack) {
+TEST_P(RaftRulesAreNeeded, SimulationFindsViolationWithoutRule) {
   SimOptions options;
   options.nodes = options.voters = GetParam().voters;
   GetParam().apply(&options);

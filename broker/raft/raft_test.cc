@@ -311,7 +311,7 @@ TEST(RaftFailover, ALeaderThatCantWriteStepsDownAndMayLeadAgain) {
   EXPECT_TRUE(one.Step(StepDown{}).empty());
   one.PassTo(one.raft->deadline_ms());
   EXPECT_GT(one.raft->epoch(), first);
-  EXPECT_LT(one.raft->deadline_ms(), INT64_MAX) << "it stands again, unlike one that stops";
+  EXPECT_LT(one.raft->deadline_ms(), INT64_MAX) << "unlike a stopping node, it runs for election again";
 }
 
 TEST(RaftFailover, LeaderThatSteppedDownDelaysItsNextElection) {

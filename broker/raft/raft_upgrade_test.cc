@@ -26,7 +26,7 @@ struct StaticLeader : One {
 
 TEST(RaftUpgrade, NeedsToKnowAllVoters) {
   StaticLeader one;
-  EXPECT_EQ(one.Raise(), RaftError::kRequestTimedOut) << "nothing of its epoch is committed";
+  EXPECT_EQ(one.Raise(), RaftError::kRequestTimedOut) << "no record of the leader's epoch is committed";
   EXPECT_EQ(one.raft->UpdateVoter(VoterOf(2), one.now).response, RaftError::kRequestTimedOut);
   one.FetchBy(2, 1, 1);
   EXPECT_EQ(one.Raise(), RaftError::kVoterNotFound);
@@ -38,7 +38,7 @@ TEST(RaftUpgrade, NeedsToKnowAllVoters) {
   EXPECT_EQ(one.Raise(), RaftError::kUnsupportedVersion);
   EXPECT_EQ(one.raft->UpdateVoter(VoterOf(3), one.now).response, RaftError::kNone);
   EXPECT_EQ(one.Raise(), RaftError::kNone);
-  EXPECT_EQ(one.Raise(0), RaftError::kNone) << "as it is";
+  EXPECT_EQ(one.Raise(0), RaftError::kNone) << "the version does not change";
   EXPECT_EQ(one.Raise(2), RaftError::kUnsupportedVersion);
   EXPECT_EQ(one.raft->UpdateVoter(VoterOf(4), one.now).response, RaftError::kVoterNotFound);
 }
@@ -53,7 +53,7 @@ TEST(RaftUpgrade, WritesVotersAsReportedByUpdateVoter) {
   ASSERT_EQ(appended.size(), 1u);
   EXPECT_EQ(appended[0].kraft_version, 1);
   EXPECT_EQ(appended[0].voters, Voters({1, 2, 3}));
-  EXPECT_EQ(one.Raise(), RaftError::kRequestTimedOut) << "another is under way";
+  EXPECT_EQ(one.Raise(), RaftError::kRequestTimedOut) << "another change is in progress";
   one.log.Append({LeaderEpoch(1), 0, appended[0].voters});
   one.Step(VotersChanged{appended[0].voters, Offset(1), 1});
   one.Step(Appended{one.log.End()});
@@ -87,18 +87,18 @@ TEST(RaftOwnChange, StaticVoterReportsToEachLeaderOnce) {
   One one(StaticVoters());
   one.config.kraft_version = 0;
   one.Start();
-  EXPECT_FALSE(one.raft->TakeOwnChange(one.now + 100'000)) << "nobody leads";
+  EXPECT_FALSE(one.raft->TakeOwnChange(one.now + 100'000)) << "there is no leader";
   for (const int epoch : {1, 2}) {
     one.Follow(2, epoch);
-    EXPECT_FALSE(one.raft->TakeOwnChange(one.now)) << "the leader takes no changes yet";
+    EXPECT_FALSE(one.raft->TakeOwnChange(one.now)) << "the leader does not accept changes yet";
     one.now += one.config.fetch_timeout_ms;
     const auto change = one.raft->TakeOwnChange(one.now);
     ASSERT_TRUE(change.has_value());
     EXPECT_EQ(change->kind, Kind::kUpdate);
     EXPECT_EQ(change->voter, VoterOf(1));
-    EXPECT_FALSE(one.raft->TakeOwnChange(one.now)) << "it is under way";
+    EXPECT_FALSE(one.raft->TakeOwnChange(one.now)) << "the change is in progress";
     one.now += one.config.fetch_timeout_ms;
-    EXPECT_TRUE(one.raft->TakeOwnChange(one.now).has_value()) << "it came to nothing";
+    EXPECT_TRUE(one.raft->TakeOwnChange(one.now).has_value()) << "the earlier request had no effect";
     one.raft->OwnUpdateTaken(LeaderEpoch(epoch));
     one.now += one.config.fetch_timeout_ms;
     EXPECT_FALSE(one.raft->TakeOwnChange(one.now));
@@ -127,7 +127,7 @@ TEST(RaftOwnChange, VoterReportsChangedEndpoints) {
 
 TEST(RaftOwnChange, ControllerJoinsAutomatically) {
   EXPECT_FALSE(Asked(Voters({2, 3}), false));
-  EXPECT_FALSE(Asked(Voters({2, 3}), true, {})) << "a broker isn't reached as a controller";
+  EXPECT_FALSE(Asked(Voters({2, 3}), true, {})) << "a broker has no controller endpoint";
   const auto joins = Asked(Voters({2, 3}), true);
   ASSERT_TRUE(joins.has_value());
   EXPECT_EQ(joins->kind, Kind::kAdd);

@@ -50,14 +50,15 @@ StatusOr<ElectionState> ParseQuorumState(std::string_view content) {
   DOHLE_ASSIGN_OR_RETURN(const FlatJson json, FlatJson::Parse(content));
   DOHLE_ASSIGN_OR_RETURN(const int32_t data_version, Int32Member(json, "data_version"));
   if (data_version < 0 || data_version > 1) {
-    return MakeStatus(StatusCode::kDataLoss, "quorum-state has data_version {}: only 0 and 1 are known",
-                      data_version);
+    return MakeStatus(StatusCode::kDataLoss,
+                      "quorum-state has data_version {}, but only 0 and 1 are supported", data_version);
   }
   ElectionState state;
   DOHLE_ASSIGN_OR_RETURN(const int32_t epoch, Int32Member(json, "leaderEpoch"));
   DOHLE_ASSIGN_OR_RETURN(const int32_t leader_id, Int32Member(json, "leaderId"));
   DOHLE_ASSIGN_OR_RETURN(const int32_t voted_id, Int32Member(json, "votedId"));
-  if (epoch < 0) return MakeStatus(StatusCode::kDataLoss, "quorum-state has leaderEpoch {}", epoch);
+  if (epoch < 0)
+    return MakeStatus(StatusCode::kDataLoss, "quorum-state has the invalid leaderEpoch {}", epoch);
   state.epoch = LeaderEpoch(epoch);
   state.leader_id = NodeId(leader_id);
   if (voted_id < 0) return state;

@@ -126,11 +126,11 @@ TEST_F(DuplicateTest, DoesNotExposeLaterUnflushedRecords) {
   world.RunFor(absl::Milliseconds(10));
   env::Spawn(executor, Send(partition, 0, &again));
   ASSERT_TRUE(world.RunUntil([&] { return again.has_value(); }, absl::Seconds(5)))
-      << "what it repeats is on the disk";
+      << "the original batch is on disk";
   env::Spawn(executor, FetchOnce(partition, &seen));
   ASSERT_TRUE(world.RunUntil([&] { return seen.has_value(); }, absl::Seconds(5)));
   EXPECT_FALSE(next.has_value());
-  EXPECT_EQ(*seen, Offset(2)) << "records that a loss of power could take back";
+  EXPECT_EQ(*seen, Offset(2)) << "a power failure could lose visible records";
 }
 
 }  // namespace

@@ -66,7 +66,7 @@ TEST(SessionListenerTest, ForwardsNotificationsToCurrentFetch) {
   EXPECT_TRUE(second->woken());
   EXPECT_FALSE(session.over());
   EXPECT_EQ(session.asking()->since_ms, 200);
-  EXPECT_FALSE(SessionListener().asking()) << "a consumer's";
+  EXPECT_FALSE(SessionListener().asking()) << "a consumer's session has no follower";
 }
 
 TEST(SessionListenerTest, ConsumerListenerExpiresWithoutFetches) {
@@ -74,13 +74,13 @@ TEST(SessionListenerTest, ConsumerListenerExpiresWithoutFetches) {
   SessionListener follower(NodeId(2), BrokerEpoch(7));
   for (int i = 0; i < 9'999; ++i) consumer.AddReadable(1);
   EXPECT_FALSE(consumer.over());
-  ASSERT_TRUE(consumer.Begin(nullptr, 0)) << "it counts from the last fetch on";
+  ASSERT_TRUE(consumer.Begin(nullptr, 0)) << "the count restarts at each fetch";
   for (int i = 0; i < 20'000; ++i) {
     consumer.AddReadable(1);
     follower.AddReadable(1);
   }
   EXPECT_TRUE(consumer.over());
-  EXPECT_FALSE(consumer.Begin(nullptr, 0)) << "partitions may have forgotten it";
+  EXPECT_FALSE(consumer.Begin(nullptr, 0)) << "partitions may have removed the listener";
   EXPECT_TRUE(consumer.over());
   EXPECT_FALSE(follower.over());
 }

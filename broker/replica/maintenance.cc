@@ -22,7 +22,7 @@ constexpr absl::Duration kLongestNap = absl::Seconds(1);
 
 env::Task<void> WriteCheckpoints(ReplicaSet& replicas) {
   Status written = co_await replicas.WriteCheckpoints();
-  if (!written.ok()) log::Error("replica", "the checkpoints can't be written: {}", Message(written));
+  if (!written.ok()) log::Error("replica", "Cannot write the checkpoint files: {}", Message(written));
 }
 env::Task<void> ApplyRetention(ReplicaSet& replicas) { co_await replicas.ApplyRetention(); }
 env::Task<void> ExpireProducers(ReplicaSet& replicas) { co_await replicas.ExpireProducers(); }

@@ -62,12 +62,12 @@ void Partition::SuspectAfter(const Status& failure) {
 
 Status Partition::Refusal() const {
   if (!offline_.ok()) return offline_;
-  return MakeStatus(StatusCode::kFailedPrecondition, "this broker doesn't lead {}", ToString(name_));
+  return MakeStatus(StatusCode::kFailedPrecondition, "this broker is not the leader of {}", ToString(name_));
 }
 
 Status Partition::Gone() const {
   if (!offline_.ok()) return offline_;
-  return MakeStatus(StatusCode::kFailedPrecondition, "{} isn't here any more", ToString(name_));
+  return MakeStatus(StatusCode::kFailedPrecondition, "{} is no longer on this broker", ToString(name_));
 }
 
 void Partition::NoteFailure(std::string_view what, const Status& failure) {

@@ -14,7 +14,7 @@ namespace {
 constexpr size_t kQuicklyWrittenBytes = 128 << 10;
 
 Status NotFollower(const TopicPartition& name, LeaderEpoch leader_epoch) {
-  return MakeStatus(StatusCode::kFailedPrecondition, "{} isn't followed here in leader epoch {}",
+  return MakeStatus(StatusCode::kFailedPrecondition, "this broker is not a follower of {} in leader epoch {}",
                     ToString(name), leader_epoch.value());
 }
 
@@ -63,7 +63,8 @@ env::Task<Status> Partition::AppendFetched(LeaderEpoch leader_epoch, std::span<c
     if (!batches.empty()) {
       if (!log_->has_files()) DOHLE_CO_RETURN_IF_ERROR(co_await CreateFilesOf(*log_));
       auto append = [&] { return log_->AppendReplicated(batches, now_ms); };
-      StatusOr<storage::AppendResult> appended = MakeStatus(StatusCode::kInternal, "not appended");
+      StatusOr<storage::AppendResult> appended =
+          MakeStatus(StatusCode::kInternal, "no records were appended");
       if (batches.size() <= kQuicklyWrittenBytes) {
         appended = append();
       } else {
@@ -111,8 +112,8 @@ env::Task<StatusOr<Truncation>> Partition::Truncate(LeaderEpoch leader_epoch,
   if (log_->recovery_point() < recovery_point || log_->log_start_offset() < start)
     owed_checkpoint_ = changes();
   if (high_watermark_ > truncation.log_end_offset) {
-    log::Warning("replica", "{} is truncated to {}, below its high watermark {}", ToString(name_),
-                 truncation.log_end_offset.value(), high_watermark_.value());
+    log::Warning("replica", "Truncated {} to offset {}, which is below its high watermark {}.",
+                 ToString(name_), truncation.log_end_offset.value(), high_watermark_.value());
   }
   FitToLog();
   if (!done.ok()) co_return done;

@@ -15,8 +15,8 @@ namespace {
 constexpr absl::Duration kProposeAgainAfter = absl::Seconds(1);
 
 Status NotCommittedInTime(const TopicPartition& name, Offset end) {
-  return MakeStatus(StatusCode::kDeadlineExceeded, "{} isn't replicated up to {}", ToString(name),
-                    end.value());
+  return MakeStatus(StatusCode::kDeadlineExceeded, "{} was not replicated up to offset {} in time",
+                    ToString(name), end.value());
 }
 
 // Returns the producer and sequence number of the first batch if it comes from an idempotent producer. A
@@ -28,7 +28,7 @@ std::optional<ProducerSequence> SequenceOf(std::span<const char> batches) {
 }
 
 Status TooFewReplicas(StatusCode code, const TopicPartition& name) {
-  return MakeStatus(code, "fewer replicas of {} are in sync than min.insync.replicas", ToString(name));
+  return MakeStatus(code, "{} has fewer in-sync replicas than min.insync.replicas requires", ToString(name));
 }
 
 }  // namespace
@@ -219,8 +219,9 @@ Status Partition::CheckOrder(std::span<const char> batches) {
     if (!before.ok()) return before;
   }
   if (!MayFollowAnother(*sequence)) return OkStatus();
-  return MakeStatus(StatusCode::kFailedPrecondition, "what producer {} sent {} before may still come",
-                    sequence->producer.value(), ToString(name_));
+  return MakeStatus(StatusCode::kFailedPrecondition,
+                    "an earlier batch from producer {} for {} may still arrive", sequence->producer.value(),
+                    ToString(name_));
 }
 
 bool Partition::MayFollowAnother(const ProducerSequence& batch) {
@@ -235,7 +236,8 @@ std::optional<Replication::Proposal> Partition::HandOverFor(const Status& refuse
   if (!no_writes || !leads() || replicating_ == nullptr) return std::nullopt;
   auto proposal = replicating_->machine.ProposeHandover(View());
   if (proposal)
-    log::Info("replica", "{} is to be led by another replica: {}", ToString(name_), Message(refused));
+    log::Info("replica", "Handing over the leadership of {}, because this replica cannot be written: {}",
+              ToString(name_), Message(refused));
   return proposal;
 }
 
@@ -442,7 +444,7 @@ env::Task<std::optional<Replication::Proposal>> Partition::TakeVerdict(uint64_t 
   }
   Tell(std::move(news));
   if (outcome != Replication::Outcome::kRetry) co_return std::nullopt;
-  log::Warning("replica", "the ISR of {} isn't changed: {}; asking again", ToString(name_),
+  log::Warning("replica", "The ISR update of {} failed with {} and will be retried.", ToString(name_),
                kafka::Name(verdict.error));
   auto pause = std::make_shared<env::OneShot<bool>>();
   co_await pause->WaitFor(kProposeAgainAfter);
@@ -459,8 +461,8 @@ env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::
     if (!leads()) co_return Refusal();
     const Offset target = offset == kNoOffset ? high_watermark_ : offset;
     if (target > high_watermark_ || target < Offset(0)) {
-      co_return MakeStatus(StatusCode::kOutOfRange, "{} is past the high watermark {} of {}", target.value(),
-                           high_watermark_.value(), ToString(name_));
+      co_return MakeStatus(StatusCode::kOutOfRange, "offset {} is beyond the high watermark {} of {}",
+                           target.value(), high_watermark_.value(), ToString(name_));
     }
     DOHLE_CO_RETURN_IF_ERROR(log_->AdvanceLogStartOffset(target));
     NoteChange();
@@ -478,7 +480,8 @@ env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::
   // The low watermark is checked again after a timeout, because a replica that has died during the wait no
   // longer counts.
   if (told || low >= waiter.end) co_return low;
-  co_return MakeStatus(StatusCode::kDeadlineExceeded, "not all replicas of {} begin at {} yet",
+  co_return MakeStatus(StatusCode::kDeadlineExceeded,
+                       "not all replicas of {} have advanced their log start offset to {} yet",
                        ToString(name_), waiter.end.value());
 }
 

@@ -217,7 +217,7 @@ TEST_F(PartitionLeadTest, FollowerWithActiveSessionDoesNotLagOnIdlePartition) {
   ASSERT_TRUE(sessions[0]->Begin(nullptr, now_ms()));
   ASSERT_TRUE(Run(AppendTo(partition, 1, false)).ok());
   CheckFollowers(partition);
-  ASSERT_EQ(updates_.proposals.size(), 1u) << "the other one has asked for nothing for long";
+  ASSERT_EQ(updates_.proposals.size(), 1u) << "the other follower has not fetched for a long time";
   ASSERT_EQ(updates_.proposals.front().in_sync_replicas.size(), 2u);
   EXPECT_EQ(updates_.proposals.front().in_sync_replicas.back().id, NodeId(2));
 }
@@ -326,7 +326,7 @@ TEST_F(PartitionLeadTest, HandsOverLeadershipWhenDiskIsFull) {
   read.offset = Offset(2);  // The next leader may have this offset.
   EXPECT_EQ(Run(partition->Fetch(read, nullptr)).problem, FetchProblem::kNotLeader);
   Lead(*partition, {1, 2, 3}, 1, 1);
-  EXPECT_TRUE(Run(AppendTo(partition, 1, false)).ok()) << "it was elected again";
+  EXPECT_TRUE(Run(AppendTo(partition, 1, false)).ok()) << "the broker was elected again";
 }
 
 TEST_F(PartitionLeadTest, HandsOverLeadershipWhenNewLogCannotBeCreated) {
@@ -358,7 +358,7 @@ TEST_F(PartitionLeadTest, NewLeaderWaitsForFirstBatchOfUnknownProducer) {
   EXPECT_TRUE(produce(8, 100).ok());
 
   world_.RunFor(absl::Milliseconds(AwaitedBeginnings::kAfterLastLeaderMs));
-  EXPECT_TRUE(produce(9, 5).ok()) << "the last leader is long gone";
+  EXPECT_TRUE(produce(9, 5).ok()) << "the leader change was long ago";
 }
 
 TEST_F(PartitionLeadTest, OlderMetadataChangesNothing) {

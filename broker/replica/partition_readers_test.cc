@@ -32,7 +32,8 @@ TEST_F(PartitionReadersTest, RefusesFollowersAsKafkaDoes) {
   EXPECT_EQ(Fetch(*partition, 9, 0, -1).problem, FetchProblem::kNotLeader);
   EXPECT_EQ(Fetch(*partition, 2, 7, 5).problem, FetchProblem::kOffsetOutOfRange);
   brokers_[NodeId(2)].epoch = BrokerEpoch(200);
-  EXPECT_EQ(Fetch(*partition, 2, 0, 5).problem, FetchProblem::kNotLeader) << "from before its restart";
+  EXPECT_EQ(Fetch(*partition, 2, 0, 5).problem, FetchProblem::kNotLeader)
+      << "the fetch was sent before the follower restarted";
   Lead(*partition, {1, 2}, 2, 6, 1);
   EXPECT_EQ(Fetch(*partition, 3, 0, 5).problem, FetchProblem::kFencedLeaderEpoch);
   EXPECT_EQ(Fetch(*partition, 3, 0, 6).problem, FetchProblem::kNotLeader);
@@ -50,7 +51,8 @@ TEST_F(PartitionReadersTest, ConsumersMayReadFromFollowers) {
   EXPECT_EQ(Run(follower->Fetch(consumer, nullptr)).problem, FetchProblem::kNotLeader);
   consumer.only_from_leader = false;
   auto waiter = std::make_shared<FetchWaiter>(1);
-  EXPECT_EQ(Run(follower->Fetch(consumer, waiter)).records.length, 0u) << "not committed, as far as it knows";
+  EXPECT_EQ(Run(follower->Fetch(consumer, waiter)).records.length, 0u)
+      << "the follower does not know of the commit yet";
   Follow(*leader, *follower, 2);
   EXPECT_TRUE(waiter->woken());
   const FetchedPartition fetched = Run(follower->Fetch(consumer, nullptr));

@@ -193,7 +193,7 @@ TEST_F(PartitionTest, MeasuresHowLongASyncTakes) {
   EXPECT_NE(registry_.Collect(0).find("flush_count 2\n"), std::string::npos) << registry_.Collect(0);
   ASSERT_TRUE(Run(AppendOne(partition_)));
   EXPECT_NE(registry_.Collect(0).find("flush_count 2\n"), std::string::npos)
-      << "that is left to the page cache";
+      << "writeback is left to the page cache";
 }
 
 TEST_F(PartitionTest, KeepsTheFirstAttachment) {

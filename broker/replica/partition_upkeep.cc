@@ -187,7 +187,7 @@ env::Task<StatusOr<std::vector<std::string>>> Partition::Maintain(int64_t now_ms
   }
   if (maintained.ok()) co_return deleted;
   if (deleted.empty()) co_return maintained;
-  log::Warning("replica", "retention of {} is not complete: {}", ToString(name_), Message(maintained));
+  log::Warning("replica", "Retention did not complete for {}: {}", ToString(name_), Message(maintained));
   co_return deleted;
 }
 

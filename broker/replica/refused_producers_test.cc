@@ -54,10 +54,11 @@ TEST(RefusedProducersTest, ReturnsErrorOnlyForBatchesAfterFirstRejectedOne) {
   refused.Note(BatchOf(kProducer, 5), absl::UnavailableError("too few"));
   refused.Note(BatchOf(kProducer, 7), absl::UnavailableError("too few"));
   EXPECT_TRUE(refused.TakeReasonBefore(BatchOf(kProducer, 4)).ok());
-  EXPECT_TRUE(refused.TakeReasonBefore(BatchOf(kProducer, 5)).ok()) << "the first itself, once more";
+  EXPECT_TRUE(refused.TakeReasonBefore(BatchOf(kProducer, 5)).ok())
+      << "this is a retry of the rejected batch";
   EXPECT_FALSE(refused.TakeReasonBefore(BatchOf(kProducer, 6)).ok());
   EXPECT_FALSE(refused.TakeReasonBefore(BatchOf(kProducer, 9)).ok());
-  EXPECT_TRUE(refused.TakeReasonBefore(BatchOf(kProducer, 9, 1)).ok()) << "another epoch counts anew";
+  EXPECT_TRUE(refused.TakeReasonBefore(BatchOf(kProducer, 9, 1)).ok()) << "a new epoch restarts the sequence";
   refused.Note(BatchOf(kProducer, 0, 1), absl::UnavailableError("too few"));
   EXPECT_TRUE(refused.TakeReasonBefore(BatchOf(kProducer, 9)).ok());
   EXPECT_FALSE(refused.TakeReasonBefore(BatchOf(kProducer, 9, 1)).ok());
@@ -119,14 +120,14 @@ TEST_F(RefusedByPartitionTest, LaterBatchGetsDiskFullError) {
   node_.disk().set_capacity(0);
   EXPECT_TRUE(absl::IsResourceExhausted(Send(1).status()));
   node_.disk().set_capacity(1 << 20);
-  EXPECT_TRUE(absl::IsResourceExhausted(Send(2).status())) << "in place of out of order";
+  EXPECT_TRUE(absl::IsResourceExhausted(Send(2).status())) << "this error replaces the out-of-order error";
   for (const int32_t sequence : {1, 2, 3}) {
     const auto appended = Send(sequence);
     ASSERT_TRUE(appended.ok()) << appended.status();
     EXPECT_EQ(appended->rejection, storage::AppendRejection::kNone);
   }
   EXPECT_EQ(Send(9)->rejection, storage::AppendRejection::kOutOfOrderSequenceNumber)
-      << "nothing was refused before";
+      << "no earlier batch was rejected";
 }
 
 // A log accepts any sequence number from an unknown producer. If it accepted 2, then 0 and 1 would be out of

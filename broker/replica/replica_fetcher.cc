@@ -222,7 +222,8 @@ void ReplicaFetcher::Connect() {
   plan_.NoteLost();
   std::optional<env::Endpoint> endpoint = options_.endpoint_of(leader_);
   if (!endpoint) {
-    NoteLost("the connection", MakeStatus(StatusCode::kUnavailable, "the metadata has no address of it"));
+    NoteLost("connection",
+             MakeStatus(StatusCode::kUnavailable, "the metadata contains no address for the leader"));
     return;
   }
   kafka::client::ConnectionOptions options;
@@ -244,7 +245,7 @@ env::Task<void> ReplicaFetcher::Open(std::shared_ptr<ReplicaFetcher> self, env::
   if (opened.ok()) {
     self->connection_ = std::move(*opened);
   } else {
-    self->NoteLost("the connection", opened.status());
+    self->NoteLost("connection", opened.status());
     self->TellLost();
   }
   if (self->change_ != nullptr) self->change_->Set(true);
@@ -260,8 +261,9 @@ void ReplicaFetcher::NoteLost(std::string_view what, const Status& why) {
   connect_at_ms_ = NowMs() + delay_ms;
   if (connect_failures_++ == 0) {
     log::Warning("replica",
-                 "{} of {} partitions to leader {}: {}; tried again until it answers or others lead", what,
-                 plan_.size(), leader_.value(), Message(why));
+                 "Cannot replicate {1} partitions from leader {2}, because the {0} failed: {3}. Retrying "
+                 "until the leader responds or changes.",
+                 what, plan_.size(), leader_.value(), Message(why));
   }
 }
 
@@ -277,7 +279,7 @@ env::Task<void> ReplicaFetcher::FetchOnce(FetchRequest request) {
   waiting_at_leader_ = false;
   if (!answer.ok()) {
     if (!broken_off_) TellLost();
-    NoteLost("the fetch", answer.status());
+    NoteLost("fetch request", answer.status());
     co_return;
   }
   broken_off_ = false;
@@ -292,8 +294,8 @@ env::Task<void> ReplicaFetcher::FetchOnce(FetchRequest request) {
     case SessionVerdict::kNewSession:
       co_return;
     case SessionVerdict::kRefused:
-      NoteLost("the fetch", MakeStatus(StatusCode::kUnavailable, "{}",
-                                       kafka::Name(static_cast<ErrorCode>(response.error_code))));
+      NoteLost("fetch request", MakeStatus(StatusCode::kUnavailable, "{}",
+                                           kafka::Name(static_cast<ErrorCode>(response.error_code))));
       co_return;
   }
 }
@@ -392,9 +394,9 @@ void ReplicaFetcher::NoteFailure(const TopicIdPartition& key, const Partition& p
     plan_.Delay(key, leader_epoch, NowMs());
   }
   if (const auto kept_back = failures_.Admit(NowMs())) {
-    log::Error("replica", "{}: the {} of what leader {} sent fails: {}{}", ToString(partition.name()), what,
-               leader_.value(), Message(why),
-               *kept_back == 0 ? "" : fmt::format("; {} more since the last such line", *kept_back));
+    log::Error("replica", "Cannot replicate {0} from leader {2}, because the {1} failed: {3}{4}",
+               ToString(partition.name()), what, leader_.value(), Message(why),
+               *kept_back == 0 ? "" : fmt::format(" ({} similar messages were suppressed)", *kept_back));
   }
 }
 
@@ -403,10 +405,10 @@ void ReplicaFetcher::NoteRefusal(const TopicIdPartition& key, const FetchVerdict
   if (plan_.attempts(key) <= 3) return;
   const auto kept_back = refusals_.Admit(NowMs());
   if (!kept_back) return;
-  log::Warning("replica", "{}: leader {} answers {} in leader epoch {}{}",
+  log::Warning("replica", "Cannot replicate {}, because leader {} responds with {} in leader epoch {}{}.",
                ToString(partitions_.at(key)->name()), leader_.value(), kafka::Name(verdict.error),
                verdict.leader_epoch.value(),
-               *kept_back == 0 ? "" : fmt::format("; {} more since the last such line", *kept_back));
+               *kept_back == 0 ? "" : fmt::format(" ({} similar messages were suppressed)", *kept_back));
 }
 
 }  // namespace dohle::replica

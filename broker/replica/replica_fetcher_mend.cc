@@ -108,7 +108,8 @@ env::Task<Status> ReplicaFetcher::FindOffsets(std::vector<Mend>& mends) {
 }
 
 env::Task<Status> ReplicaFetcher::ListOffsets(std::vector<Mend>& mends, int64_t timestamp) {
-  if (connection_ == nullptr) co_return MakeStatus(StatusCode::kUnavailable, "no connection");
+  if (connection_ == nullptr)
+    co_return MakeStatus(StatusCode::kUnavailable, "there is no connection to the leader");
   ListOffsetsRequest request;
   request.replica_id = options_.plan.node_id.value();
   absl::flat_hash_map<TopicPartition, Mend*> asked;
@@ -143,8 +144,9 @@ env::Task<Status> ReplicaFetcher::BeginWithin(Partition& partition, LeaderEpoch 
                                               const kafka::FetchResponse::PartitionData& data) {
   const std::string_view records = data.records ? data.records->contiguous() : std::string_view();
   const FetchPosition position = co_await partition.FollowPosition();
-  Status refused = MakeStatus(StatusCode::kInvalidArgument, "the records don't follow the log's end, {}",
-                              position.fetch_offset.value());
+  Status refused =
+      MakeStatus(StatusCode::kInvalidArgument, "the fetched records do not continue at the log end offset {}",
+                 position.fetch_offset.value());
   if (records.size() < storage::kBatchHeaderBytes) co_return refused;
   const storage::BatchHeader first = storage::DecodeBatchHeader(records.data());
   const bool within =
@@ -166,8 +168,9 @@ env::Task<StatusOr<Truncation>> ReplicaFetcher::MendLog(const Mend& mend) {
     co_return co_await mend.partition->TruncateToDiverging(leader_epoch, mend.verdict.diverging_epoch);
   }
   const Offset end = mend.before.fetch_offset;
-  log::Info("replica", "{} at {} is out of leader {}'s range, {} to {}", ToString(mend.partition->name()),
-            end.value(), leader_.value(), mend.log_start_offset.value(), mend.log_end_offset.value());
+  log::Info("replica", "The fetch offset {1} of {0} is out of range. Leader {2} has the offsets {3} to {4}.",
+            ToString(mend.partition->name()), end.value(), leader_.value(), mend.log_start_offset.value(),
+            mend.log_end_offset.value());
   if (mend.log_end_offset < end) {
     const storage::EpochEnd leaders_end{kNoLeaderEpoch, mend.log_end_offset};
     co_return co_await mend.partition->TruncateToDiverging(leader_epoch, leaders_end);

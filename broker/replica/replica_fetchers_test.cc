@@ -178,7 +178,7 @@ TEST_F(ReplicaFetchersTest, NothingIsAppendedBeforeTheCheckpointOfATruncation) {
   EXPECT_EQ(End(0), Offset(10));
   AppendTo(Lead(1, 3), LeaderEpoch(3), 7);
   Follow({1}, 3);
-  EXPECT_TRUE(CatchesUp(1)) << "its directory takes checkpoints";
+  EXPECT_TRUE(CatchesUp(1)) << "checkpoints can be written in its directory";
   EXPECT_EQ(End(0), Offset(10));
   checkpoint_ = OkStatus();
   EXPECT_TRUE(CatchesUp(0));
@@ -191,7 +191,7 @@ TEST_F(ReplicaFetchersTest, OutOfRange) {
   };
   int32_t partition = 0;
   for (const Case& c :
-       {Case{"the leader has deleted what is missing here", 5, 20, 30}, Case{"nothing here", 0, 20, 30},
+       {Case{"the leader has deleted the missing records", 5, 20, 30}, Case{"nothing here", 0, 20, 30},
         Case{"in the middle of a batch", 0, 22, 30}, Case{"just its beginning", 20, 20, 30}}) {
     SCOPED_TRACE(c.name);
     storage::Log& leader = Lead(++partition, 1);
@@ -299,7 +299,7 @@ TEST_F(ReplicaFetchersTest, AFlushThatIsRefusedIsTriedAgain) {
   Follow({0});
   world_.RunFor(absl::Seconds(10));
   EXPECT_EQ(End(0), Offset(3));
-  EXPECT_EQ(leader_.led[Key(0)].fetched_to, Offset(0)) << "the leader would count on it";
+  EXPECT_EQ(leader_.led[Key(0)].fetched_to, Offset(0)) << "the leader would consider the records replicated";
   follower_node_.disk().RemoveFault(fault);
   EXPECT_TRUE(world_.RunUntil([&] { return leader_.led[Key(0)].fetched_to == Offset(3); }, absl::Seconds(2)));
   EXPECT_EQ(logs_[0]->recovery_point(), Offset(3));

@@ -52,7 +52,8 @@ TEST_F(ReplicaMovesTest, AReplicaMovesWhileItIsUsed) {
   Run(replicas_->MoveReplicas());
   EXPECT_EQ(Find(0)->directory_id(), kSecondDirectory);
   EXPECT_FALSE(Find(0)->moving());
-  EXPECT_FALSE(Run(Find(0)->BeginFlush(kFirstDirectory)).has_value()) << "a sync there says nothing of it";
+  EXPECT_FALSE(Run(Find(0)->BeginFlush(kFirstDirectory)).has_value())
+      << "a sync of the old directory does not cover the log";
   EXPECT_EQ(Summary(0).log_end_offset, Offset(33));
   EXPECT_TRUE(Summary(0).leader);
   Append(0);
@@ -100,7 +101,7 @@ TEST_F(ReplicaMovesTest, MoveToCurrentDirectoryCancelsMove) {
   Make(0);
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
-  EXPECT_EQ(DirectoriesIn(SecondPath()), Names{"t-0-future"}) << "it is on its way already";
+  EXPECT_EQ(DirectoriesIn(SecondPath()), Names{"t-0-future"}) << "the move is already in progress";
   ASSERT_TRUE(MoveTo(0, kFirstDirectory).ok());
   EXPECT_EQ(DirectoriesIn(SecondPath()), Names{"t-0-delete"});
   Run(replicas_->MoveReplicas());
@@ -135,7 +136,7 @@ TEST_F(ReplicaMovesTest, TopicDeletionRemovesBothLogs) {
 TEST_F(ReplicaMovesTest, CreatesReplicaInPreviouslyRequestedDirectory) {
   EXPECT_TRUE(absl::IsUnavailable(MoveTo(0, kSecondDirectory)));
   EXPECT_TRUE(absl::IsUnavailable(MoveTo(1, kSecondDirectory)));
-  EXPECT_TRUE(absl::IsUnavailable(MoveTo(1, kFirstDirectory))) << "the last word counts";
+  EXPECT_TRUE(absl::IsUnavailable(MoveTo(1, kFirstDirectory))) << "the latest request wins";
   for (int i = 0; i < 2; ++i) Assign(i, {kSelf, kTwo}, kTwo);
   Publish();
   EXPECT_EQ(Find(0)->directory_id(), kSecondDirectory);
@@ -166,7 +167,7 @@ TEST_F(ReplicaMovesTest, CompactionWaitsForMove) {
 TEST_F(ReplicaMovesTest, DestinationFailureCancelsOnlyTheMove) {
   Make(0);
   ASSERT_TRUE(MoveTo(0, kSecondDirectory).ok());
-  const Status broken = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "it burns"));
+  const Status broken = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "the disk has failed"));
   replicas_->DirectoryFailed(kSecondDirectory, Find(0)->name(), broken);
   while (Find(0)->moving()) (void)Run(replicas_->CheckHealth());
   EXPECT_FALSE(Summary(0).offline);
@@ -179,7 +180,7 @@ TEST_F(ReplicaMovesTest, DestinationFailureCancelsOnlyTheMove) {
 
 TEST_F(ReplicaMovesTest, RecreatedTopicAvoidsFailedDisk) {
   Make(0);
-  const Status broken = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "it burns"));
+  const Status broken = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "the disk has failed"));
   replicas_->DirectoryFailed(kFirstDirectory, Find(0)->name(), broken);
   while (!Summary(0).offline) (void)Run(replicas_->CheckHealth());
   Delete(kTopic, "t");

@@ -107,7 +107,8 @@ env::Task<void> ReplicaRepairer::CheckSuspicion(Partition& partition) {
   }
   const Status verified = co_await VerifyLog(partition, env_.blocking_pool, options);
   if (!verified.ok())
-    log::Debug("replica", "{} was not verified: {}", ToString(partition.name()), Message(verified));
+    log::Debug("replica", "The replica of {} was not verified: {}", ToString(partition.name()),
+               Message(verified));
   if (resume_at) resume_offsets_[&partition] = *resume_at;
   auto finish = [&](const ReplicaAccess& replica) {
     if (resume_at) {

@@ -69,7 +69,8 @@ bool ReplicaSet::SetAsideIfStray(const MetadataImage& image, const storage::Load
   const auto path = logs_.RemoveUnloaded(failure, storage::PartitionDirectoryKind::kStray);
   if (!path.ok()) return false;
   logs_.ForgetUnloaded(failure.partition);
-  log::Warning("replica", "{} belongs to no topic of this cluster and is set aside as stray", failure.path);
+  log::Warning("replica", "The log in {} belongs to no topic of this cluster. Renaming it as a stray log.",
+               failure.path);
   return true;
 }
 
@@ -90,8 +91,10 @@ env::Task<std::vector<storage::InterruptedMove>> ReplicaSet::LoadStored(const Me
   for (const storage::LoadFailure& failure : report.failures) {
     if (SetAsideIfStray(*update.after, failure)) continue;
     unloadable_[failure.partition] = failure;
-    log::Error("replica", "{} can't be loaded and stays offline{}: {}; mend or remove it, then restart",
-               failure.path, failure.corrupt() ? " unless other brokers have all of it" : "",
+    log::Error("replica",
+               "Cannot load the log in {}, so the partition stays offline{}: {}. Repair or remove the log, "
+               "then restart the broker.",
+               failure.path, failure.corrupt() ? " unless another broker has a complete copy" : "",
                Message(failure.status));
   }
   const storage::OffsetCheckpoint high_watermarks = logs_.ReadHighWatermarks();
@@ -104,10 +107,11 @@ env::Task<std::vector<storage::InterruptedMove>> ReplicaSet::LoadStored(const Me
       continue;
     }
     if (!topic_id) {
-      log::Warning("replica", "{} belongs to no topic of this cluster and is set aside as stray",
+      log::Warning("replica",
+                   "The log in {} belongs to no topic of this cluster. Renaming it as a stray log.",
                    loaded.log->directory());
       auto removed = logs_.Remove(*loaded.log, storage::PartitionDirectoryKind::kStray);
-      if (!removed.ok()) log::Error("replica", "{}", Message(removed.status()));
+      if (!removed.ok()) log::Error("replica", "Cannot rename the stray log: {}", Message(removed.status()));
       continue;
     }
     loaded.topic_id = *topic_id;
@@ -152,7 +156,8 @@ env::Task<void> ReplicaSet::BeginMissing(const MetadataUpdate& update, const std
     const TopicPartition name{topic->name, each.partition};
     auto log = logs_.Begin(name, topic->id, config, now_ms, where, cordoned);
     if (!log.ok()) {
-      log::Error("replica", "no replica of {} here: {}", ToString(name), Message(log.status()));
+      log::Error("replica", "Cannot create the replica of {} on this broker: {}", ToString(name),
+                 Message(log.status()));
       continue;
     }
     begun.push_back(std::make_shared<Partition>(options_.node_id, std::move(*log), Offset(0),
@@ -207,7 +212,8 @@ env::Task<void> ReplicaSet::ApplyRetention() {
     auto deleted = co_await partition->Maintain(now_ms);
     if (!deleted.ok()) {
       if (absl::IsFailedPrecondition(deleted.status())) continue;  // The partition was deleted.
-      log::Error("replica", "retention of {}: {}", ToString(partition->name()), Message(deleted.status()));
+      log::Error("replica", "Cannot apply retention to {}: {}", ToString(partition->name()),
+                 Message(deleted.status()));
       continue;
     }
     if (deleted->empty()) continue;
@@ -274,16 +280,16 @@ env::Task<void> ReplicaSet::CleanLogs() {
       if (absl::IsFailedPrecondition(cleaned.status())) continue;
       // Other failures, such as a concurrent truncation or a full disk, are retried by the next call.
       if (absl::IsDataLoss(cleaned.status())) uncleanable_.emplace(partition, repair_count);
-      log::Warning("replica", "{} isn't compacted{}: {}", ToString(partition->name()),
+      log::Warning("replica", "Cannot compact {}{}: {}", ToString(partition->name()),
                    absl::IsDataLoss(cleaned.status()) ? " until it is repaired or the broker restarts" : "",
                    Message(cleaned.status()));
       continue;
     }
-    log::Info("replica", "compacted {}: {} segments with {} bytes became {} with {}",
+    log::Info("replica", "Compacted {} from {} segments with {} bytes to {} segments with {} bytes.",
               ToString(partition->name()), cleaned->segments_before, cleaned->bytes_before,
               cleaned->segments_after, cleaned->bytes_after);
     Status written = co_await WriteCheckpoints(partition->directory_id());
-    if (!written.ok()) log::Error("replica", "cleaner-offset-checkpoint: {}", Message(written));
+    if (!written.ok()) log::Error("replica", "Cannot write cleaner-offset-checkpoint: {}", Message(written));
   }
 }
 
@@ -311,7 +317,7 @@ env::Task<void> ReplicaSet::RemoveWhatIsDue() {
   auto remove = [&] {
     for (const std::string& path : due) {
       Status removed = logs_.RemovePath(path);
-      if (!removed.ok()) log::Error("replica", "{} can't be removed: {}", path, Message(removed));
+      if (!removed.ok()) log::Error("replica", "Cannot remove {}: {}", path, Message(removed));
     }
     return true;
   };

@@ -51,7 +51,7 @@ env::Task<bool> ReplicaSet::FlushWhatIsDue() {
   if (due.empty()) co_return false;
   // A flush shortens recovery only after the new recovery point is in the checkpoint.
   Status written = co_await WriteCheckpoints();
-  if (!written.ok()) log::Error("replica", "checkpoints: {}", Message(written));
+  if (!written.ok()) log::Error("replica", "Cannot write the checkpoint files: {}", Message(written));
   co_return many&& written.ok();
 }
 
@@ -83,12 +83,12 @@ env::Task<void> ReplicaSet::FlushOneByOne(const std::vector<std::shared_ptr<Part
   for (const auto& partition : partitions) {
     Status flushed = co_await partition->Flush(env_.clock.WallTimeMs());
     if (!flushed.ok() && !absl::IsFailedPrecondition(flushed) && !env::IsDeviceFailure(flushed)) {
-      log::Error("replica", "{} can't be flushed: {}", ToString(partition->name()), Message(flushed));
+      log::Error("replica", "Cannot flush {}: {}", ToString(partition->name()), Message(flushed));
     }
     // On a slow disk, the loop can take long, so the completed flushes are checkpointed in between.
     if (env_.clock.WallTimeMs() - written_ms <= kCheckpointWhileFlushingMs) continue;
     Status early = co_await WriteCheckpoints();
-    if (!early.ok()) log::Error("replica", "checkpoints: {}", Message(early));
+    if (!early.ok()) log::Error("replica", "Cannot write the checkpoint files: {}", Message(early));
     written_ms = env_.clock.WallTimeMs();
   }
 }
@@ -120,8 +120,8 @@ env::Task<void> ReplicaSet::TakeOffline(DirectoryId id, Status why) {
     PublishOffline();
   }
   log::Error("replica",
-             "the log directory {} has failed and is offline, with every partition in it: {}; the other "
-             "directories go on. Mend or replace the disk, then restart the broker",
+             "The log directory {} has failed, so it is offline with all of its partitions: {}. Other log "
+             "directories are not affected. Repair or replace the disk, then restart the broker.",
              path, Message(why));
   const Status offline =
       env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "the log directory {} is offline", path));
@@ -161,7 +161,8 @@ env::Task<void> ReplicaSet::GiveUpCorrupt(const std::vector<Touched>& touched) {
     const bool counted = partition.leader == options_.node_id || partition.InIsr(options_.node_id) ||
                          std::find(eligible.begin(), eligible.end(), options_.node_id) != eligible.end();
     if (counted) continue;
-    log::Warning("replica", "{} is corrupt and is removed: broker {} leads it, and has all of it",
+    log::Warning("replica",
+                 "The log in {} is corrupt and will be removed. Its leader, broker {}, has a complete copy.",
                  found->second.path, partition.leader.value());
     given_up.push_back(found->second);
   }
@@ -202,7 +203,7 @@ env::Task<void> ReplicaSet::RemoveUnloadable(std::vector<storage::LoadFailure> f
       if (removed.ok()) {
         unloadable_.erase(failure.partition);
       } else {
-        log::Error("replica", "{} can't be removed, and its partition stays offline: {}", failure.path,
+        log::Error("replica", "Cannot remove {}, so its partition stays offline: {}", failure.path,
                    Message(removed));
       }
     }
@@ -220,8 +221,9 @@ void ReplicaSet::RequestFailed(const TopicPartition& partition, std::string_view
   const std::optional<uint64_t> kept_back = limit.Admit(MonotonicMs());
   if (!kept_back) return;
   const std::string more =
-      *kept_back == 0 ? "" : fmt::format("; {} more since the last such line", *kept_back);
-  log::Error("replica", "{}: the {} fails: {}{}", ToString(partition), what, Message(failure), more);
+      *kept_back == 0 ? "" : fmt::format(" ({} similar messages were suppressed)", *kept_back);
+  log::Error("replica", "The {1} failed for partition {0}: {2}{3}", ToString(partition), what,
+             Message(failure), more);
 }
 
 std::vector<DirectoryAssignment> ReplicaSet::UnknownDirectories(const metadata::MetadataImage& image,

@@ -31,7 +31,7 @@ env::Task<Status> ReplicaSet::MoveTo(TopicIdPartition name, DirectoryId director
     partition = partitions_.Find(name.topic_id, name.partition);
     if (partition == nullptr) {
       preferred_directories_[name] = directory;
-      co_return MakeStatus(StatusCode::kUnavailable, "there is no such replica here yet");
+      co_return MakeStatus(StatusCode::kUnavailable, "the replica does not exist on this broker yet");
     }
   }
   const PartitionSummary now = co_await partition->Summarize();
@@ -65,7 +65,8 @@ env::Task<Status> ReplicaSet::BeginMove(std::shared_ptr<Partition> partition, Di
     if (env::IsDeviceFailure(created)) DirectoryFailed(directory, name, created);
     co_return created;
   }
-  log::LimitedInfo("replica", "{} is being moved to {}", ToString(name), env::ParentPath(log->directory()));
+  log::LimitedInfo("replica", "Moving the replica of {} to {}.", ToString(name),
+                   env::ParentPath(log->directory()));
   auto future = std::make_unique<storage::FutureLog>(std::move(log), directory);
   std::unique_ptr<storage::FutureLog> refused = co_await partition->BeginMove(std::move(future));
   if (refused == nullptr) {
@@ -75,7 +76,9 @@ env::Task<Status> ReplicaSet::BeginMove(std::shared_ptr<Partition> partition, Di
     co_return lost ? MakeStatus(StatusCode::kDataLoss, "the log directory has just failed") : OkStatus();
   }
   co_await RemoveFuture(std::move(refused));
-  co_return MakeStatus(StatusCode::kUnavailable, "{} has just gone, or is moved elsewhere", ToString(name));
+  co_return MakeStatus(StatusCode::kUnavailable,
+                       "{} has just been removed, or is being moved to a different log directory",
+                       ToString(name));
 }
 
 env::Task<bool> ReplicaSet::HasLost(std::shared_ptr<Partition> partition, DirectoryId to) {
@@ -97,7 +100,7 @@ env::Task<void> ReplicaSet::RemoveFuture(std::unique_ptr<storage::FutureLog> fut
   if (removed.ok()) {
     removals_.Add(*removed, env_.clock.WallTimeMs());
   } else {
-    log::Error("replica", "{} can't be removed: {}", future->log().directory(), Message(removed.status()));
+    log::Error("replica", "Cannot remove {}: {}", future->log().directory(), Message(removed.status()));
   }
 }
 
@@ -107,7 +110,8 @@ env::Task<void> ReplicaSet::ResumeMoves(std::vector<storage::InterruptedMove> mo
     if (partition == nullptr) continue;
     const Status begun = co_await BeginMove(std::move(partition), move.to);
     if (!begun.ok())
-      log::Warning("replica", "{} isn't moved on: {}", ToString(move.partition), Message(begun));
+      log::Warning("replica", "Cannot resume the move of {} to another log directory: {}",
+                   ToString(move.partition), Message(begun));
   }
 }
 
@@ -165,10 +169,13 @@ env::Task<void> ReplicaSet::FinishMove(std::shared_ptr<Partition> partition, Dir
     if (failed) {
       auto restore = [&] { return logs_.Restore(*old); };
       const Status restored = co_await env::RunBlocking<Status>(env_.blocking_pool, restore);
-      if (!restored.ok()) log::Error("replica", "{} is lost: {}", old->directory(), Message(restored));
+      if (!restored.ok())
+        log::Error("replica",
+                   "Cannot restore the original log in {} after the destination of its move failed: {}",
+                   old->directory(), Message(restored));
     } else {
       removals_.Add(old->directory(), env_.clock.WallTimeMs() + old->config().file_delete_delay_ms);
-      log::LimitedInfo("replica", "{} lies in {} now", ToString(partition->name()),
+      log::LimitedInfo("replica", "Moved the replica of {} to {}.", ToString(partition->name()),
                        logs_.FindDirectory(to)->path());
     }
   }

@@ -42,12 +42,13 @@ env::Task<void> SetLeadershipOf(NodeId node_id, std::shared_ptr<Partition> parti
                                 ReplicaFetchers::Change* change) {
   auto taken = co_await partition->SetLeadership(std::move(leadership));
   if (!taken.ok()) {
-    log::Error("replica", "{}: {}", ToString(partition->name()), Message(taken.status()));
+    log::Error("replica", "Cannot apply the leadership change to {}: {}", ToString(partition->name()),
+               Message(taken.status()));
     co_return;
   }
   if (taken->kind == LeadershipChange::Kind::kNothing) co_return;
-  log::Debug("replica", "broker {} {} {} in leader epoch {}", node_id.value(),
-             taken->kind == LeadershipChange::Kind::kLeader ? "leads" : "follows in",
+  log::Debug("replica", "Broker {} is the {} of {} in leader epoch {}.", node_id.value(),
+             taken->kind == LeadershipChange::Kind::kLeader ? "leader" : "follower",
              ToString(partition->name()), taken->leader_epoch.value());
   change->partition = std::move(partition);
   if (taken->kind == LeadershipChange::Kind::kFollower) change->leader = taken->leader;
@@ -84,7 +85,7 @@ bool CheckpointsSpeakOfOthers(const storage::LogRegistry& logs) {
 env::Task<void> ForgetGone(ReplicaSet& replicas, std::optional<DirectoryId> only = std::nullopt) {
   const Status written = co_await replicas.WriteCheckpoints(only);
   if (!written.ok())
-    log::Error("replica", "the checkpoints still speak of deleted logs: {}", Message(written));
+    log::Error("replica", "Cannot remove deleted logs from the checkpoint files: {}", Message(written));
 }
 
 }  // namespace
@@ -136,9 +137,10 @@ bool ReplicaSet::MayCreate(const MetadataUpdate& update, const Touched& touched)
   const auto* before = topic == nullptr ? nullptr : topic->Partition(touched.partition);
   const bool was_here = before != nullptr && before->HasReplica(options_.node_id);
   if (!update.changes.everything && !was_here) return true;
-  log::Warning("replica",
-               "{} has no log in the directories that are online; it stays offline until {} is back",
-               ToString(partition), absl::StrJoin(logs_.offline_paths(), " or "));
+  log::Warning(
+      "replica",
+      "Partition {} has no log in any online log directory. It stays offline until {} is online again.",
+      ToString(partition), absl::StrJoin(logs_.offline_paths(), " or "));
   return false;
 }
 
@@ -240,7 +242,7 @@ env::Task<void> ReplicaSet::RemoveGone(const MetadataUpdate& update) {
       if (path.ok()) {
         removals_.Add(std::move(*path), now_ms + log->config().file_delete_delay_ms);
       } else {
-        log::Error("replica", "{} can't be removed: {}", log->directory(), Message(path.status()));
+        log::Error("replica", "Cannot remove {}: {}", log->directory(), Message(path.status()));
       }
     }
     return true;

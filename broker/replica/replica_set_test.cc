@@ -26,7 +26,7 @@ TEST_F(ReplicaSetTest, LeadsAndFollowsAccordingToMetadata) {
   Publish();
   EXPECT_EQ(Directories(), Names()) << "nothing is written while the metadata waits";
   Run(replicas_->CreateFiles());
-  EXPECT_EQ(Directories(), Names()) << "who makes many topics isn't disturbed";
+  EXPECT_EQ(Directories(), Names()) << "file creation must not slow down topic creation";
   Run(replicas_->CreateFiles());
   EXPECT_EQ(Directories(), (Names{"t-0", "t-1", "t-2"}));
   EXPECT_TRUE(Summary(0).leader);
@@ -339,7 +339,7 @@ TEST_F(ReplicaSetTest, RemovesCorruptLogOncePartitionDoesNotDependOnIt) {
   away(3, kNoNode);
   away(4, kTwo);
   Publish(true);
-  EXPECT_EQ(Find(0), nullptr) << "the metadata may be older than what it was in sync with";
+  EXPECT_EQ(Find(0), nullptr) << "the ISR in the metadata may be outdated";
   Register(kOurs);
   Publish();
   ASSERT_NE(Find(0), nullptr);

@@ -105,7 +105,7 @@ class World {
 
   void Send(std::optional<Replication::Proposal> proposal) {
     if (!proposal) return;
-    EXPECT_TRUE(proposals_.empty() && verdicts_.empty()) << "one at a time";
+    EXPECT_TRUE(proposals_.empty() && verdicts_.empty()) << "only one proposal may be in flight";
     proposals_.push_back(*std::move(proposal));
   }
 
@@ -222,7 +222,7 @@ TEST(ReplicationPropertyTest, CommittedRecordsAreOnEveryElectableReplica) {
     world.Settle();
     expansions += world.expansions();
   }
-  EXPECT_GT(expansions, 300) << "or too little happens here";
+  EXPECT_GT(expansions, 300) << "the test exercises too few ISR expansions";
 }
 
 }  // namespace

@@ -90,7 +90,7 @@ class ReplicationTest : public ::testing::Test {
 
 TEST_F(ReplicationTest, TheHighWatermarkWaitsForTheSlowestInSync) {
   Lead({1, 2, 3});
-  EXPECT_EQ(high_watermark(), 5) << "nobody has fetched yet";
+  EXPECT_EQ(high_watermark(), 5) << "no follower has fetched yet";
   Fetch(2, 10);
   EXPECT_EQ(high_watermark(), 5);
   Fetch(3, 7);
@@ -116,15 +116,17 @@ TEST_F(ReplicationTest, HighWatermarkNeverDecreases) {
 TEST_F(ReplicationTest, FollowerThatFetchedWhileFencedJoinsWhenUnfenced) {
   Lead({1, 3});
   brokers_[NodeId(2)].alive = false;
-  EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states())) << "nothing has come from it";
+  EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states())) << "the follower has not fetched";
   Fetch(2, 10);
   EXPECT_FALSE(proposal_);
-  EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states())) << "it isn't back yet";
+  EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states())) << "the broker is not unfenced yet";
   brokers_[NodeId(2)] = {true, false, BrokerEpoch(500)};
-  EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states())) << "what it had before a restart";
+  EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states()))
+      << "the fetch was sent before the follower restarted";
   brokers_[NodeId(2)].epoch = BrokerEpoch(102);
   view_.now_ms += Replication::kJustFetchedMs + 1;
-  EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states())) << "it may have lost its log since";
+  EXPECT_FALSE(machine_->ProposeReturned(NodeId(2), view_, states()))
+      << "the follower may have lost its log since";
   view_.now_ms -= 1;
   proposal_ = machine_->ProposeReturned(NodeId(2), view_, states());
   EXPECT_EQ(Proposed(), Ids({1, 2, 3}));
@@ -136,7 +138,7 @@ TEST_F(ReplicationTest, ForgetsFollowerOffsetsAfterSkippedLeaderEpoch) {
   Fetch(3, 7);
   EXPECT_EQ(high_watermark(), 7);
   Lead({1, 2}, 3, 3);
-  EXPECT_EQ(high_watermark(), 7) << "2 may have been cut off under the leader of epoch 2";
+  EXPECT_EQ(high_watermark(), 7) << "replica 2 may have truncated its log in epoch 2";
   Fetch(2, 10);
   EXPECT_EQ(high_watermark(), 10);
 }
@@ -193,7 +195,7 @@ TEST_F(ReplicationTest, FollowerJoinsAtHighWatermark) {
   EXPECT_EQ(members.back().epoch, BrokerEpoch(103));
   Append(5);
   Fetch(2, 15);
-  EXPECT_EQ(high_watermark(), 10) << "it is waited for before the controller has spoken";
+  EXPECT_EQ(high_watermark(), 10) << "a proposed replica counts before the controller responds";
   EXPECT_EQ(Answer(ErrorCode::kNone, {1, 2, 3}), Outcome::kExpanded);
   Fetch(3, 15);
   EXPECT_EQ(high_watermark(), 15);
@@ -238,7 +240,7 @@ TEST_F(ReplicationTest, BrokerEpochs) {
   EXPECT_EQ(Fetch(4, 10), FollowerVerdict::kNotReplica);
   EXPECT_EQ(Fetch(2, 10, 500), FollowerVerdict::kNoted) << "the metadata lags";
   EXPECT_FALSE(proposal_);
-  EXPECT_EQ(Fetch(2, 10, -1), FollowerVerdict::kNoted) << "an old follower doesn't say";
+  EXPECT_EQ(Fetch(2, 10, -1), FollowerVerdict::kNoted) << "an old follower does not send its broker epoch";
   EXPECT_TRUE(proposal_);
 }
 
@@ -253,7 +255,7 @@ TEST_F(ReplicationTest, LaggingFollowerLeavesIsr) {
   Fetch(2, 20);
   proposal_ = machine_->ProposeShrinking(view_);
   EXPECT_EQ(Proposed(), (Ids{1, 2}));
-  EXPECT_EQ(high_watermark(), 10) << "as long as the controller hasn't agreed it counts";
+  EXPECT_EQ(high_watermark(), 10) << "the replica counts until the controller accepts its removal";
   EXPECT_EQ(Answer(ErrorCode::kNone, {1, 2}), Outcome::kShrunk);
   EXPECT_EQ(high_watermark(), 20);
 }
@@ -267,7 +269,7 @@ TEST_F(ReplicationTest, FollowerThatCannotWriteLeavesIsrEarly) {
   Fetch(2, 20);
   Fetch(3, 10);  // The follower receives these records for the first time.
   view_.now_ms += 10 * Replication::kMostRefusalMs;
-  EXPECT_FALSE(machine_->HoldsUp(NodeId(3), view_)) << "it may be writing";
+  EXPECT_FALSE(machine_->HoldsUp(NodeId(3), view_)) << "the follower may still be writing";
   Fetch(3, 10);
   view_.now_ms += Replication::kMostRefusalMs;
   Fetch(3, 10);
@@ -280,10 +282,10 @@ TEST_F(ReplicationTest, FollowerThatCannotWriteLeavesIsrEarly) {
   EXPECT_EQ(high_watermark(), 10);
   EXPECT_EQ(Answer(ErrorCode::kNone, {1, 2}), Outcome::kShrunk);
   EXPECT_EQ(high_watermark(), 20);
-  EXPECT_FALSE(machine_->HoldsUp(NodeId(3), view_)) << "nobody waits for it";
+  EXPECT_FALSE(machine_->HoldsUp(NodeId(3), view_)) << "no commit waits for the follower";
   proposal_.reset();
   Fetch(3, 20);
-  EXPECT_EQ(Proposed(), (Ids{1, 2, 3})) << "there is room again";
+  EXPECT_EQ(Proposed(), (Ids{1, 2, 3})) << "the follower has disk space again";
 }
 
 TEST_F(ReplicationTest, FollowerThatCannotWriteDoesNotJoin) {
@@ -329,7 +331,7 @@ TEST_F(ReplicationTest, HighWatermarkWaitsForFollowerAboutToJoin) {
   ASSERT_TRUE(proposal_);
   EXPECT_EQ(Answer(ErrorCode::kIneligibleReplica), Outcome::kNothing);
   Append(5);
-  EXPECT_EQ(high_watermark(), 5) << "it was caught up a moment ago";
+  EXPECT_EQ(high_watermark(), 5) << "the follower was caught up a moment ago";
   view_.now_ms += kLagMs + 1;
   Advance();
   EXPECT_EQ(high_watermark(), 10);
@@ -389,15 +391,15 @@ TEST_F(ReplicationTest, HandsOverOnlyWhenFollowersHaveAllRecords) {
   Lead({1, 2, 3});
   Fetch(2, 10);
   Fetch(3, 9);
-  EXPECT_FALSE(machine_->ProposeHandover(view_)) << "one lacks a record";
+  EXPECT_FALSE(machine_->ProposeHandover(view_)) << "one follower lacks a record";
   Fetch(3, 10);
   proposal_ = machine_->ProposeHandover(view_);
   EXPECT_EQ(Proposed(), (Ids{2, 3}));
-  EXPECT_FALSE(machine_->ProposeHandover(view_)) << "it is under way";
+  EXPECT_FALSE(machine_->ProposeHandover(view_)) << "the change is in progress";
   EXPECT_FALSE(machine_->deposed());
   EXPECT_EQ(Answer(ErrorCode::kNewLeaderElected), Outcome::kNothing);
-  EXPECT_FALSE(machine_->ProposeHandover(view_)) << "the metadata will say who leads";
-  EXPECT_TRUE(machine_->deposed()) << "nothing is appended meanwhile";
+  EXPECT_FALSE(machine_->ProposeHandover(view_)) << "the metadata will name the new leader";
+  EXPECT_TRUE(machine_->deposed()) << "appends are rejected during the handover";
 
   // No handover is proposed if the remaining ISR would be too small.
   Lead({1, 2}, 2, 2);
@@ -436,7 +438,7 @@ TEST_F(ReplicationTest, IgnoresStaleControllerResponses) {
   EXPECT_EQ(Answer(ErrorCode::kNone, {1, 2}, 0), Outcome::kNothing) << "an older partition epoch";
   EXPECT_EQ(Answer(ErrorCode::kNone, {1, 2}, 5, 0), Outcome::kNothing) << "another leader epoch";
   Lead({1, 3}, 1, 4);
-  EXPECT_EQ(Answer(ErrorCode::kNone, {1, 2}, 5), Outcome::kNothing) << "the metadata was faster";
+  EXPECT_EQ(Answer(ErrorCode::kNone, {1, 2}, 5), Outcome::kNothing) << "the metadata arrived first";
   EXPECT_EQ(machine_->in_sync_replicas(), (std::vector<NodeId>{NodeId(1), NodeId(3)}));
 }
 
@@ -445,7 +447,7 @@ TEST_F(ReplicationTest, MetadataCanConfirmProposalBeforeResponse) {
   Fetch(2, 10);
   Lead({1, 2}, 1, 2);
   EXPECT_EQ(last_outcome_, Outcome::kExpanded);
-  EXPECT_EQ(Answer(ErrorCode::kNone, {1, 2}), Outcome::kNothing) << "it counts once";
+  EXPECT_EQ(Answer(ErrorCode::kNone, {1, 2}), Outcome::kNothing) << "a response is applied only once";
 }
 
 TEST_F(ReplicationTest, FencedFollowerDoesNotBlockHighWatermark) {

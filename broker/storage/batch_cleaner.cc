@@ -38,7 +38,7 @@ void AppendEmptied(std::string_view batch, std::string& out) {
 }
 
 Status Corrupt(const BatchHeader& header, const Status& why) {
-  return MakeStatus(StatusCode::kDataLoss, "the batch at offset {} can't be read: {}",
+  return MakeStatus(StatusCode::kDataLoss, "the batch at offset {} cannot be read: {}",
                     header.base_offset.value(), Message(why));
 }
 
@@ -130,7 +130,7 @@ Status BatchCleaner::Rebuild(const BatchHeader& header, std::string_view batch, 
 Status BatchCleaner::Clean(std::string_view batch, std::string& out) {
   const BatchHeader header = DecodeBatchHeader(batch.data());
   if (!BatchCrcMatches(batch))
-    return MakeStatus(StatusCode::kDataLoss, "the batch at offset {} is corrupt: wrong CRC",
+    return MakeStatus(StatusCode::kDataLoss, "the batch at offset {} is corrupt: its CRC does not match",
                       header.base_offset.value());
   bool discard = false;
   bool useless_marker = false;

@@ -56,8 +56,8 @@ TEST_F(BatchValidatorTest, AcceptsWellFormedBatchInPlace) {
 TEST_F(BatchValidatorTest, RejectsAnythingButOneBatchOfFormatV2) {
   const std::string good = SimpleBatch(1, kNow);
   EXPECT_EQ(ErrorOf(""), ValidationError::kInvalidRecord);
-  EXPECT_EQ(ErrorOf(good.substr(0, good.size() - 1)), ValidationError::kInvalidRecord) << "cut";
-  EXPECT_EQ(ErrorOf(good + good), ValidationError::kInvalidRecord) << "two";
+  EXPECT_EQ(ErrorOf(good.substr(0, good.size() - 1)), ValidationError::kInvalidRecord) << "truncated batch";
+  EXPECT_EQ(ErrorOf(good + good), ValidationError::kInvalidRecord) << "two batches";
   EXPECT_EQ(ErrorOf(Patched(good, 16, std::string(1, '\1'))), ValidationError::kInvalidRecord) << "magic 1";
   EXPECT_EQ(ErrorOf(Patched(good, 16, std::string(1, '\7'))), ValidationError::kCorruptMessage) << "magic 7";
   EXPECT_EQ(ErrorOf(Patched(good, 8, Big32(3), false)), ValidationError::kCorruptMessage) << "length 3";

@@ -48,13 +48,13 @@ Status ParseCheckpoint(std::string_view text, Parse parse) {
   if (version != "0") return lines.Wrong("the version is not 0");
   const auto count_line = lines.Next();
   const auto count = count_line ? ParseNumber<int32_t>(*count_line) : std::nullopt;
-  if (!count || *count < 0) return lines.Wrong("no number of entries");
+  if (!count || *count < 0) return lines.Wrong("the number of entries is missing or invalid");
   for (int32_t i = 0; i < *count; ++i) {
     const auto line = lines.Next();
-    if (!line) return lines.Wrong("fewer entries than announced");
+    if (!line) return lines.Wrong("the file has fewer entries than its header states");
     if (!parse(*line)) return lines.Wrong(fmt::format("malformed entry '{}'", *line));
   }
-  return lines.empty() ? OkStatus() : lines.Wrong("more entries than announced");
+  return lines.empty() ? OkStatus() : lines.Wrong("the file has more entries than its header states");
 }
 
 }  // namespace
@@ -110,7 +110,7 @@ std::string EncodeEpochCheckpoint(const std::vector<EpochStart>& epochs) {
 
 StatusOr<std::vector<EpochStart>> ParseEpochCheckpoint(std::string_view text) {
   // The file is not synced immediately, so a power failure may shorten "3 383" to "3 38", which would parse.
-  if (!text.ends_with('\n')) return MakeStatus(StatusCode::kDataLoss, "the last line is cut");
+  if (!text.ends_with('\n')) return MakeStatus(StatusCode::kDataLoss, "the last line is incomplete");
   std::vector<EpochStart> epochs;
   DOHLE_RETURN_IF_ERROR(ParseCheckpoint(text, [&](std::string_view line) {
     const size_t space = line.find(' ');

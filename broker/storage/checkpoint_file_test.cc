@@ -50,7 +50,7 @@ TEST(LeaderEpochCacheTest, AssignsAndLooksUpEpochs) {
             (std::vector<EpochStart>{{LeaderEpoch(4), Offset(25)}, {LeaderEpoch(7), Offset(30)}}));
   EXPECT_TRUE(cache.TruncateFromEnd(Offset(30)));
   EXPECT_EQ(cache.latest(), LeaderEpoch(4));
-  EXPECT_TRUE(cache.Assign(LeaderEpoch(5), Offset(25))) << "an epoch without records gives way";
+  EXPECT_TRUE(cache.Assign(LeaderEpoch(5), Offset(25))) << "an epoch without records is replaced";
   EXPECT_EQ(cache.entries().size(), 1u);
 }
 

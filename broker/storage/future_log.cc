@@ -106,8 +106,9 @@ FutureLog::Outcome FutureLog::CopyRest(Log& current, int64_t now_ms) {
     // offsets again.
     break;
   }
-  return {OkStatus(), MakeStatus(StatusCode::kAborted, "{} has more than can be copied at once",
-                                 ToString(current.partition()))};
+  return {OkStatus(),
+          MakeStatus(StatusCode::kAborted, "{} has too much uncopied data to finish the move in one step",
+                     ToString(current.partition()))};
 }
 
 // Copies the state that cannot be rebuilt from the batches, such as leader epochs and producers whose records
@@ -149,8 +150,8 @@ FutureLog::Outcome FutureLog::Replace(std::unique_ptr<Log>& current, const Uuid&
   if (back.ok()) return done;
   // The next start deletes a directory with this name, so the log must go offline before it accepts more
   // records.
-  done.current = env::MarkDeviceFailure(MakeStatus(
-      StatusCode::kDataLoss, "{} can't be renamed back to {}: {}", removed, current_path, Message(back)));
+  done.current = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "cannot rename {} back to {}: {}",
+                                                   removed, current_path, Message(back)));
   return done;
 }
 

@@ -200,7 +200,8 @@ TEST(FutureLogTest, RestoresOldLogWhenDestinationFailsRightAfterMove) {
   const std::unique_ptr<Log> old = moves.future_->TakeLog();
   EXPECT_TRUE(moves.registry_->MarkOffline(kTo));
   moves.registry_->NoteMoved(old->partition(), kTo);
-  EXPECT_FALSE(moves.registry_->DirectoryOf(old->partition())) << "it can be deleted and made anew";
+  EXPECT_FALSE(moves.registry_->DirectoryOf(old->partition()))
+      << "the partition can be deleted and recreated";
   ASSERT_TRUE(moves.registry_->Restore(*old).ok());
   EXPECT_EQ(old->directory(), "/a/t-0");
 }

@@ -78,7 +78,8 @@ StatusOr<std::string_view> IndexFile::Entries(const SegmentPlace& place, uint64_
   if (read >= entry_size_) return std::string_view(buffer, read - read % entry_size_);
   if (!place.may_block)
     return MakeStatus(StatusCode::kUnavailable, "{} is not in the page cache", place.Path(suffix_));
-  return MakeStatus(StatusCode::kDataLoss, "index {} is shorter than its entries", place.Path(suffix_));
+  return MakeStatus(StatusCode::kDataLoss, "the index file {} is too short for its number of entries",
+                    place.Path(suffix_));
 }
 
 StatusOr<IndexFile::Prefix> IndexFile::FindPrefix(const SegmentPlace& place,

@@ -73,8 +73,8 @@ Status Log::CreateFiles() {
   if (file_system_->Exists(directory_)) {
     // The directory was neither loaded at startup nor created by this log, so its content must not be
     // overwritten.
-    return MakeStatus(StatusCode::kDataLoss, "{} is there already, but not as a log of this broker",
-                      directory_);
+    return MakeStatus(StatusCode::kDataLoss,
+                      "{} already exists, but it is not a log that this broker has loaded", directory_);
   }
   const Status created = CreateFilesNow();
   if (created.ok()) {
@@ -86,7 +86,7 @@ Status Log::CreateFiles() {
   // The partial directory is removed so that the creation can be retried, for example after the disk was
   // full.
   if (const Status removed = file_system_->RemoveRecursively(directory_); !removed.ok())
-    log::Error("storage", "{} was made in part and can't be removed: {}", directory_, Message(removed));
+    log::Error("storage", "Cannot remove the partially created log in {}: {}", directory_, Message(removed));
   return created;
 }
 
@@ -107,7 +107,7 @@ StatusOr<Log::Batches> Log::Batches::Parse(std::string_view bytes) {
   while (bytes.size() - at >= kBatchHeaderBytes) {
     const BatchHeader header = DecodeBatchHeader(bytes.data() + at);
     if (!header.plausible())
-      return MakeStatus(StatusCode::kDataLoss, "no record batch of format v2 at byte {}", at);
+      return MakeStatus(StatusCode::kDataLoss, "there is no v2 record batch at byte {}", at);
     const auto size = static_cast<uint64_t>(header.size());
     if (size > bytes.size() - at) break;
     batches.headers.push_back(header);
@@ -157,7 +157,8 @@ StatusOr<AppendResult> Log::Append(std::span<char> bytes, AppendOrigin origin, L
                                    int64_t now_ms) {
   DOHLE_ASSIGN_OR_RETURN(Batches batches, Batches::Parse({bytes.data(), bytes.size()}));
   if (batches.headers.empty() || batches.bytes.size() != bytes.size())
-    return MakeStatus(StatusCode::kInvalidArgument, "records for {} are cut", ToString(partition_));
+    return MakeStatus(StatusCode::kInvalidArgument, "the records for {} end with an incomplete batch",
+                      ToString(partition_));
   if (bytes.size() > static_cast<size_t>(config_->segment_bytes)) {
     AppendResult result;
     result.rejection = AppendRejection::kRecordListTooLarge;
@@ -194,11 +195,13 @@ StatusOr<AppendResult> Log::AppendReplicated(std::span<const char> bytes, int64_
   size_t position = 0;
   for (const BatchHeader& header : batches.headers) {
     if (header.base_offset < next)
-      return MakeStatus(StatusCode::kInvalidArgument, "batch at offset {} of {} doesn't follow offset {}",
+      return MakeStatus(StatusCode::kInvalidArgument,
+                        "the batch at offset {} of {} is out of order: the next offset is {}",
                         header.base_offset.value(), ToString(partition_), next.value());
     const auto size = static_cast<size_t>(header.size());
     if (!BatchCrcMatches(batches.bytes.substr(position, size)))
-      return MakeStatus(StatusCode::kDataLoss, "batch at offset {} of {} is corrupt: wrong CRC",
+      return MakeStatus(StatusCode::kDataLoss,
+                        "the batch at offset {} of {} is corrupt: its CRC does not match",
                         header.base_offset.value(), ToString(partition_));
     next = header.next_offset();
     position += size;
@@ -239,7 +242,9 @@ void Log::ApplyBatches(const Batches& batches) {
       const Status written =
           segments_->active().AddAbortedTransaction({completed->producer_id, completed->first_offset,
                                                      completed->last_offset, completed->last_stable_offset});
-      if (!written.ok()) log::Error("storage", "an aborted transaction is not indexed: {}", Message(written));
+      if (!written.ok())
+        log::Error("storage", "Cannot add an aborted transaction to the transaction index: {}",
+                   Message(written));
     }
     position += static_cast<size_t>(header.size());
   }
@@ -274,7 +279,8 @@ Status Log::SaveEpochsIfDirty() {
 void Log::SaveEpochsSoon() {
   epochs_unsaved_ = true;
   if (const Status saved = SaveEpochsIfDirty(); !saved.ok())
-    log::Warning("storage", "leader epochs of {} are saved later: {}", ToString(partition_), Message(saved));
+    log::Warning("storage", "Writing the leader epoch checkpoint of {} failed and will be retried: {}",
+                 ToString(partition_), Message(saved));
 }
 
 // Returns segment.ms minus the jitter. The jitter differs between segments, but is constant for each segment.
@@ -474,7 +480,7 @@ void Log::MarkFlushed(const FlushPlan& plan, int64_t now_ms) {
   recovery_point_ = std::min(plan.offset, log_end_offset_);
   unflushed_bytes_ -= std::min(unflushed_bytes_, plan.bytes);
   if (const Status removed = snapshots_->RemoveStrays(*file_system_, directory_, *segments_); !removed.ok())
-    log::Warning("storage", "old producer snapshots stay: {}", Message(removed));
+    log::Warning("storage", "Cannot remove old producer snapshots: {}", Message(removed));
 }
 
 bool Log::needs_flush() const {
@@ -500,7 +506,8 @@ StatusOr<FlushPlan> Log::PlanClose(FlushBy by) {
   if (const Status created = CreateFiles(); !created.ok()) {
     if (env::IsDeviceFailure(created)) return created;
     // The log has no records, so nothing is lost. The next start creates it again.
-    log::Warning("storage", "{} has no files yet: {}", ToString(partition_), Message(created));
+    log::Warning("storage", "Cannot create the log files of {} yet: {}", ToString(partition_),
+                 Message(created));
     return FlushPlan();
   }
   DOHLE_RETURN_IF_ERROR(segments_->active().Seal());

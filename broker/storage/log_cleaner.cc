@@ -19,12 +19,12 @@ constexpr std::string_view kSuffixes[] = {kLogSuffix, kIndexSuffix, kTimeIndexSu
                                           kTransactionIndexSuffix};
 
 Status Changed(std::string_view name) {
-  return MakeStatus(StatusCode::kAborted, "{} changed while it was cleaned", name);
+  return MakeStatus(StatusCode::kAborted, "{} changed during the compaction", name);
 }
 
 Status CheckGoingOn(const std::atomic<bool>& stop) {
   if (!stop.load(std::memory_order_relaxed)) return OkStatus();
-  return MakeStatus(StatusCode::kCancelled, "cleaning was stopped");
+  return MakeStatus(StatusCode::kCancelled, "the compaction was stopped");
 }
 
 StatusOr<int64_t> FirstTimestampOf(Segment& segment) {
@@ -178,7 +178,7 @@ StatusOr<bool> LogCleaner::MapBatch(std::string_view batch, CleanedTransactions&
     }
     if (status.ok()) status = reader->status();
     if (!status.ok())
-      return MakeStatus(StatusCode::kDataLoss, "{}: the batch at offset {} can't be read: {}", name_,
+      return MakeStatus(StatusCode::kDataLoss, "{}: the batch at offset {} cannot be read: {}", name_,
                         header.base_offset.value(), Message(status));
   }
   latest_offset_ = std::max(latest_offset_, header.last_offset());
@@ -321,7 +321,7 @@ Status LogCleaner::Install(Log& log) {
   cleaned_.reset();
   if (const Status replaced = Replace(log, base); !replaced.ok()) {
     return env::MarkDeviceFailure(MakeStatus(
-        StatusCode::kDataLoss, "{}: cleaned segments can't be put in place: {}", name_, Message(replaced)));
+        StatusCode::kDataLoss, "{}: cannot replace the old segments with the compacted ones: {}", name_, Message(replaced)));
   }
   ++next_group_;
   return OkStatus();
@@ -348,7 +348,7 @@ Status LogCleaner::Replace(Log& log, Offset base) {
   ++result_.segments_after;
   if (group.count > 1) {
     const Status removed = log.snapshots_->RemoveStrays(file_system_, directory_, list);
-    if (!removed.ok()) log::Warning("storage", "old producer snapshots stay: {}", Message(removed));
+    if (!removed.ok()) log::Warning("storage", "Cannot remove old producer snapshots: {}", Message(removed));
   }
   return OkStatus();
 }

@@ -108,7 +108,7 @@ TEST_F(LogCleanerTest, SegmentsStayContiguousWhenCompactedLeaderSkipsOffsets) {
   for (const int64_t offset : {3, 10, 20, 30, 40, 50}) replicate(offset);
   ASSERT_GT(log_->segment_count(), 1u);
   Open();
-  EXPECT_EQ(log_->log_end_offset(), Offset(51)) << "a hole was taken for a lost tail";
+  EXPECT_EQ(log_->log_end_offset(), Offset(51)) << "a gap was mistaken for a lost tail";
   EXPECT_EQ(Records().size(), 6u);
 }
 
@@ -127,7 +127,8 @@ TEST_F(LogCleanerTest, RemovesTombstonesAfterDeleteHorizon) {
   Roll();
   Clean();
   EXPECT_EQ(Records().size(), 4u);
-  EXPECT_EQ(kafka::RecordBatchView(Batches()[1]).delete_horizon_ms(), horizon) << "set once";
+  EXPECT_EQ(kafka::RecordBatchView(Batches()[1]).delete_horizon_ms(), horizon)
+      << "the delete horizon is set only once";
   now_ms_ += 1;
   Put("x", "1");
   Roll();
@@ -179,7 +180,7 @@ TEST_F(LogCleanerTest, RemovesAbortedRecordsAndLaterTheirMarkers) {
   Put("y", "1");
   Clean();
   EXPECT_EQ(Records(), (Strings{"0 a=committed", "6 z=1", "9 y=1"}));
-  EXPECT_EQ(Batches().size(), 10u) << "producers are alive and markers have emptied batches before them";
+  EXPECT_EQ(Batches().size(), 10u) << "the producers are active, and empty batches precede the markers";
   // All aborted transactions are still in the transaction index.
   auto read = log_->Read({.offset = Offset(0),
                           .max_bytes = 1 << 20,
@@ -203,7 +204,7 @@ TEST_F(LogCleanerTest, RemovesAbortedRecordsAndLaterTheirMarkers) {
   }
   int markers = 0;
   for (const std::string& batch : Batches()) markers += DecodeBatchHeader(batch.data()).control() ? 1 : 0;
-  EXPECT_EQ(markers, 1) << "the committed transaction's, whose record is there";
+  EXPECT_EQ(markers, 1) << "only the marker of the committed transaction remains";
   EXPECT_EQ(Records().size(), 5u);
 }
 
@@ -341,7 +342,7 @@ TEST_F(LogCleanerTest, GapBelowRecoveryPointIsNotTreatedAsLostTail) {
   EXPECT_EQ(log_->log_end_offset(), Offset(202));
   recovery_point_ = Offset(2);
   Open();
-  EXPECT_EQ(log_->log_end_offset(), Offset(3)) << "what is missing there may have been lost";
+  EXPECT_EQ(log_->log_end_offset(), Offset(3)) << "the missing records may have been lost";
 }
 
 TEST_F(LogCleanerTest, CompactionGapsAreNotTreatedAsLostTail) {

@@ -64,7 +64,7 @@ Status LogDirectory::ReadCleanShutdownMark() {
 StatusOr<OffsetCheckpoint> LogDirectory::ReadLenient(std::string_view name) const {
   auto offsets = ReadOffsetCheckpoint(file_system_, env::JoinPath(path_, name));
   if (!IndicatesDamage(offsets.status())) return offsets;
-  log::Warning("storage", "{}; going on without it", Message(offsets.status()));
+  log::Warning("storage", "Ignoring a corrupt checkpoint file: {}", Message(offsets.status()));
   return OffsetCheckpoint();
 }
 
@@ -75,7 +75,7 @@ StatusOr<std::vector<StoredPartition>> LogDirectory::ListPartitions() const {
     if (!entry.is_directory || entry.name == kMetadataPartition) continue;
     auto name = ParsePartitionDirectoryName(entry.name);
     if (!name) {
-      log::Warning("storage", "{} is no partition's directory, leaving it alone",
+      log::Warning("storage", "Skipping {} because it is not a partition directory.",
                    env::JoinPath(path_, entry.name));
       continue;
     }

@@ -142,7 +142,7 @@ TEST_F(LogFaultTest, AReadOnlyDiskIsReadAfterItsFilesWereClosed) {
   EXPECT_EQ(Append().code(), StatusCode::kPermissionDenied);
   EXPECT_EQ(log_->PlanFlush().status().code(), StatusCode::kPermissionDenied);
   disk_.RemoveFault(fault);
-  EXPECT_TRUE(Append().ok()) << "what was opened to be read isn't written to";
+  EXPECT_TRUE(Append().ok()) << "a file that was opened for reading is not used for writing";
   Flush();
 }
 
@@ -240,7 +240,7 @@ TEST_F(LogFaultTest, AnAppendWhoseIndexEntryFailsLeavesNoTrace) {
   EXPECT_EQ(log_->log_end_offset(), end);
   const auto after = log_->MaxTimestamp();
   ASSERT_TRUE(after.ok() && after->has_value());
-  EXPECT_EQ(**after, **newest) << "the timestamp of records that aren't there";
+  EXPECT_EQ(**after, **newest) << "the timestamp belongs to records that were not appended";
   const auto later = log_->OffsetForTimestamp(500'000, Offset(INT64_MAX));
   ASSERT_TRUE(later.ok()) << later.status();
   EXPECT_FALSE(later->has_value());
@@ -266,7 +266,7 @@ TEST_F(LogFaultTest, RemovesRemainsOfFailedAppendBeforeNextAppend) {
   disk_.RemoveFault(uncut);
   ASSERT_TRUE(Append(1).ok());
   ASSERT_TRUE(Open(0).ok());
-  EXPECT_EQ(log_->log_end_offset(), end + 1) << "a recovery found records that were refused";
+  EXPECT_EQ(log_->log_end_offset(), end + 1) << "recovery found records that were rejected";
 }
 
 TEST_F(LogFaultTest, ASegmentIsNotSealedOverTheRemainsOfAFailedAppend) {
@@ -306,7 +306,7 @@ TEST_F(LogFaultTest, NextFlushCoversDataOfFailedFlush) {
     ASSERT_TRUE(second.ok());
     ASSERT_TRUE(second->Execute().ok());
     log->MarkFlushed(*second, 1);
-    EXPECT_TRUE(log->PlanFlush()->directories.empty()) << "once is enough";
+    EXPECT_TRUE(log->PlanFlush()->directories.empty()) << "the directories are synced only once";
     log.reset();
     disk.LoseUnsynced();
     options = Options(file_system, 5, false);
@@ -323,7 +323,8 @@ TEST_F(LogFaultTest, ChangesDuringSyncAreNotMarkedAsFlushed) {
   ASSERT_TRUE(plan.ok() && plan->Execute().ok());
   ASSERT_TRUE(log_->MaybeRoll(0, true).ok());
   log_->MarkFlushed(*plan, 1);
-  EXPECT_FALSE(log_->PlanFlush()->directories.empty()) << "the new segment's name isn't on the disk";
+  EXPECT_FALSE(log_->PlanFlush()->directories.empty())
+      << "the directory entry of the new segment is not synced";
 }
 
 TEST_F(LogFaultTest, RecordsAppendedAfterTruncationAreNotMarkedAsFlushed) {

@@ -64,7 +64,9 @@ Status LogLoader::Load() {
   auto epochs = LeaderEpochCache::Load(*options_.file_system, options_.directory);
   if (!epochs.ok() && !IndicatesDamage(epochs.status())) return epochs.status();
   if (!epochs.ok())
-    log::Warning("storage", "{}; reading the leader epochs out of the batches", Message(epochs.status()));
+    log::Warning("storage",
+                 "Rebuilding the leader epochs from the batches, because their checkpoint is corrupt: {}",
+                 Message(epochs.status()));
   log_.epochs_ = std::make_unique<LeaderEpochCache>(epochs.ok() ? *std::move(epochs) : LeaderEpochCache());
 
   DOHLE_ASSIGN_OR_RETURN(std::vector<env::DirectoryEntry> entries,
@@ -167,7 +169,7 @@ Status LogLoader::FinishSwaps(std::vector<env::DirectoryEntry>& entries) {
   for (const env::DirectoryEntry& entry : entries) {
     const auto parts = ParseSegmentFileName(entry.name);
     if (!parts || !parts->suffix.ends_with(kSwapSuffix)) continue;
-    log::Info("storage", "finishing the compaction that left {}", PathOf(entry.name));
+    log::Info("storage", "Finishing the interrupted compaction that left {} behind.", PathOf(entry.name));
     const std::string name = entry.name.substr(0, entry.name.size() - kSwapSuffix.size());
     DOHLE_RETURN_IF_ERROR(options_.file_system->Rename(PathOf(entry.name), PathOf(name)));
     changed = true;
@@ -319,12 +321,15 @@ Status LogLoader::RecoverTail() {
     }
     cut_ = true;
     while (segments.size() > i + 1) {
-      log::Warning("storage", "{}: the segment at {} doesn't follow the one before and is removed",
-                   ToString(log_.partition_), segments.active().base_offset().value());
+      log::Warning(
+          "storage",
+          "Removing the segment at offset {1} of {0} because it does not continue the previous segment.",
+          ToString(log_.partition_), segments.active().base_offset().value());
       DOHLE_RETURN_IF_ERROR(log_.RemoveSegment(segments.size() - 1));
     }
   }
-  if (scanned > 0) log::Debug("storage", "recovered {} out of {} bytes", ToString(log_.partition_), scanned);
+  if (scanned > 0)
+    log::Debug("storage", "Recovered {} by scanning {} bytes.", ToString(log_.partition_), scanned);
   return OkStatus();
 }
 
@@ -346,7 +351,9 @@ Status LogLoader::RebuildEpochs() {
 }
 
 Status LogLoader::DropAll() {
-  log::Warning("storage", "{} ends at {}, below its log start offset {}: beginning anew there",
+  log::Warning("storage",
+               "The log of {} ends at offset {}, which is below its log start offset {}. Starting an empty "
+               "log at the log start offset.",
                ToString(log_.partition_), log_.log_end_offset_.value(), options_.log_start_offset.value());
   while (!log_.segments_->empty()) DOHLE_RETURN_IF_ERROR(log_.RemoveSegment(log_.segments_->size() - 1));
   if (log_.epochs_->Clear()) log_.SaveEpochsSoon();

@@ -172,7 +172,7 @@ class Simulation {
     if (log_ == nullptr) return;
     const int64_t end = log_->log_end_offset().value();
     if (crash == Crash::kPower) {
-      ASSERT_GE(end, durable_) << "lost what was synced";
+      ASSERT_GE(end, durable_) << "synced records were lost";
       ASSERT_LE(end, end_);
       // If the recovered log ended below its start offset, it was emptied and now ends at that offset.
       ASSERT_TRUE(end == end_ || batches_.contains(end) || end == start_) << end;

@@ -61,8 +61,9 @@ std::optional<Damage> IrregularityOf(const BatchPosition& batch, Offset requeste
 
 StatusOr<ReadResult> Log::Read(const ReadOptions& options) {
   if (options.offset < log_start_offset_ || options.offset > log_end_offset_)
-    return MakeStatus(StatusCode::kOutOfRange, "offset {} of {} is not in [{}, {}]", options.offset.value(),
-                      ToString(partition_), log_start_offset_.value(), log_end_offset_.value());
+    return MakeStatus(StatusCode::kOutOfRange, "offset {} of {} is outside the range [{}, {}]",
+                      options.offset.value(), ToString(partition_), log_start_offset_.value(),
+                      log_end_offset_.value());
   const Offset upper_bound = std::min(options.upper_bound, log_end_offset_);
   size_t i = segments_->IndexOf(options.offset);
   if (options.offset < upper_bound) {

@@ -54,11 +54,10 @@ StatusOr<std::unique_ptr<LogRegistry>> LogRegistry::Open(env::FileSystem& file_s
     if (directory.ok()) {
       registry->directories_.push_back(*std::move(directory));
     } else if (env::IsDeviceFailure(directory.status()) || absl::IsPermissionDenied(directory.status())) {
-      log::Error(
-          "storage",
-          "the log directory {} is offline, the partitions in it aren't served: {}; mend it or take it "
-          "out of log.dirs, then restart the broker",
-          path, Message(directory.status()));
+      log::Error("storage",
+                 "The log directory {} is offline, so its partitions are not served: {}. Repair the "
+                 "directory or remove it from log.dirs, then restart the broker.",
+                 path, Message(directory.status()));
       registry->offline_paths_.push_back(path);
       // The result is a device failure only if all directories have one.
       if (failure.ok() || env::IsDeviceFailure(failure)) failure = directory.status();
@@ -76,10 +75,11 @@ StatusOr<std::unique_ptr<LogRegistry>> LogRegistry::Open(env::FileSystem& file_s
   for (const auto& directory : registry->directories_) {
     const MetaProperties& own = directory->properties();
     if (own.cluster_id != first.cluster_id || own.node_id != first.node_id)
-      return MakeStatus(StatusCode::kFailedPrecondition,
-                        "{} belongs to node {} of cluster {}, {} to node {} of cluster {}: check log.dirs",
-                        registry->directories_.front()->path(), first.node_id.value(), first.cluster_id,
-                        directory->path(), own.node_id.value(), own.cluster_id);
+      return MakeStatus(
+          StatusCode::kFailedPrecondition,
+          "{} belongs to node {} of cluster {}, but {} belongs to node {} of cluster {}. Check log.dirs",
+          registry->directories_.front()->path(), first.node_id.value(), first.cluster_id, directory->path(),
+          own.node_id.value(), own.cluster_id);
   }
   return registry;
 }
@@ -102,7 +102,10 @@ std::vector<LogRegistry::LoadJob> LogRegistry::PlanLoad(LoadReport& report) {
       continue;
     }
     if (!cleaner_offsets.ok())
-      log::Warning("storage", "{}; compaction begins anew", Message(cleaner_offsets.status()));
+      log::Warning(
+          "storage",
+          "Compaction will start from the beginning of each log, because its checkpoint cannot be read: {}",
+          Message(cleaner_offsets.status()));
     for (StoredPartition& stored : *partitions) {
       if (stored.kind == PartitionDirectoryKind::kDelete) {
         report.to_be_removed.push_back(stored.path);
@@ -125,7 +128,7 @@ Status LogRegistry::BecomeCurrent(LoadJob& job) {
   std::string path = env::JoinPath(job.directory->path(), ToString(job.stored.partition));
   DOHLE_RETURN_IF_ERROR(file_system_.Rename(job.stored.path, path));
   DOHLE_RETURN_IF_ERROR(file_system_.SyncDirectory(job.directory->path()));
-  log::Info("storage", "{} has taken the place of a log in another directory", path);
+  log::Info("storage", "Completed an interrupted move between log directories. The log is now in {}.", path);
   job.stored.path = std::move(path);
   job.stored.kind = PartitionDirectoryKind::kCurrent;
   job.was_copied = true;
@@ -157,14 +160,14 @@ void LogRegistry::SettleFutures(std::vector<LoadJob>& jobs, LoadReport& report) 
       }
     } else if (!offline_paths_.empty() || future[stored.partition] > 1) {
       settled = MakeStatus(StatusCode::kFailedPrecondition,
-                           "it may be a part of a log that lies in a directory that is offline");
+                           "it may be an incomplete copy of a log in an offline log directory");
     } else {
       // No current log exists. FutureLog::Replace() renames the current log only after the copy is complete,
       // so the copy can be used.
       settled = BecomeCurrent(job);
     }
     if (settled.ok()) continue;
-    log::Error("storage", "{} isn't used: {}", stored.path, Message(settled));
+    log::Error("storage", "Not using the future log in {}: {}", stored.path, Message(settled));
     if (env::IsDeviceFailure(settled)) MarkOffline(directory);
     if (current.contains(stored.partition)) continue;
     report.failures.push_back(unsettled);
@@ -179,7 +182,8 @@ void LogRegistry::RunJob(LoadJob& job, const ConfigOf& config_of, int64_t now_ms
     job.status = topic_id.status();
     return;
   }
-  if (!topic_id.ok()) log::Warning("storage", "{}", Message(topic_id.status()));
+  if (!topic_id.ok())
+    log::Warning("storage", "Cannot read the topic id of a log: {}", Message(topic_id.status()));
   job.topic_id = topic_id.ok() ? *topic_id : TopicId();
   LogOpenOptions options;
   options.file_system = &file_system_;
@@ -238,7 +242,7 @@ env::Task<LoadReport> LogRegistry::Load(env::BlockingPool& pool, ConfigOf config
     if (job.status.ok()) {
       TakeIn(std::move(job.loaded), belongs, report);
     } else {
-      log::Error("storage", "cannot load {}: {}", job.stored.path, Message(job.status));
+      log::Error("storage", "Cannot load the log in {}: {}", job.stored.path, Message(job.status));
       job.directory->KeepCheckpointsOf(job.stored.partition);
       report.failures.push_back({job.stored.partition, job.stored.path, job.status,
                                  job.directory->properties().directory_id, job.topic_id});
@@ -290,11 +294,12 @@ void LogRegistry::TakeIn(LoadedLog loaded, const Belongs& belongs, LoadReport& r
                       one.log->log_end_offset());
   };
   if (worth(other) < worth(loaded)) std::swap(other, loaded);
-  log::Error("storage", "{} lies in {}, too, {}: that log is set aside as stray", ToString(loaded.partition),
-             loaded.log->directory(),
-             belongs(loaded.partition, loaded.topic_id) ? "and ends earlier there" : "of an earlier topic");
+  log::Error("storage", "Partition {} has a second log in {}, which {}. Renaming it as a stray log.",
+             ToString(loaded.partition), loaded.log->directory(),
+             belongs(loaded.partition, loaded.topic_id) ? "is not ahead of the other log"
+                                                        : "belongs to an earlier topic with the same name");
   const StatusOr<std::string> removed = Remove(*loaded.log, PartitionDirectoryKind::kStray);
-  if (!removed.ok()) log::Error("storage", "{}", Message(removed.status()));
+  if (!removed.ok()) log::Error("storage", "Cannot rename the stray log: {}", Message(removed.status()));
   placement_.erase(other.partition);
   Place(other.partition, other.directory_id);
 }
@@ -323,7 +328,7 @@ StatusOr<LoadedLog> LogRegistry::Begin(const TopicPartition& partition, const To
                                        std::optional<DirectoryId> wanted,
                                        const std::vector<std::string>& avoided) {
   if (placement_.contains(partition))
-    return MakeStatus(StatusCode::kAlreadyExists, "{} has a log already", ToString(partition));
+    return MakeStatus(StatusCode::kAlreadyExists, "{} already has a log", ToString(partition));
   const LogDirectory* chosen = wanted ? FindDirectory(*wanted) : EmptiestDirectory(avoided);
   if (chosen == nullptr || chosen->offline())
     return MakeStatus(StatusCode::kNotFound, "no log directory is online for {}", ToString(partition));
@@ -414,7 +419,7 @@ LogRegistry::DirectoryFailures LogRegistry::WriteCheckpoints(
       checkpoint_turns_[id] = turn;
       continue;
     }
-    log::Error("storage", "checkpoints of {} are not written: {}", directory->path(), Message(written));
+    log::Error("storage", "Cannot write the checkpoint files in {}: {}", directory->path(), Message(written));
     failures.emplace(id, std::move(written));
   }
   return failures;
@@ -430,7 +435,8 @@ Status LogRegistry::ShutDown(const std::vector<PartitionCheckpoint>& partitions,
     Status marked = failed == unclosed.end() ? directory->WriteCheckpoints(partitions) : failed->second;
     if (marked.ok()) marked = directory->MarkCleanShutdown(broker_epoch, unheard_incarnation);
     if (marked.ok()) continue;
-    log::Error("storage", "{} isn't marked as shut down cleanly, its logs will be recovered: {}",
+    log::Error("storage",
+               "Cannot mark {} as cleanly shut down, so its logs will be recovered at the next start: {}",
                directory->path(), Message(marked));
     if (first_failure.ok()) first_failure = std::move(marked);
   }
@@ -472,7 +478,7 @@ StatusOr<DirectoryId> LogRegistry::FindOnline(std::string_view path) const {
   }
   if (std::any_of(offline_paths_.begin(), offline_paths_.end(), same))
     return MakeStatus(StatusCode::kDataLoss, "the log directory {} is offline", path);
-  return MakeStatus(StatusCode::kNotFound, "{} is no log directory of this broker", path);
+  return MakeStatus(StatusCode::kNotFound, "{} is not a log directory of this broker", path);
 }
 
 std::optional<DirectoryId> LogRegistry::DirectoryOf(const TopicPartition& partition) const {

@@ -120,7 +120,7 @@ TEST_F(LogRegistryTest, SpreadsPartitionsAndFindsThemAgain) {
     EXPECT_EQ(registry_->DirectoryOf(loaded.partition), loaded.directory_id);
   }
   ASSERT_TRUE(TryOpen().ok());
-  EXPECT_FALSE(registry_->directories()[0]->clean_shutdown()) << "the mark holds for one start";
+  EXPECT_FALSE(registry_->directories()[0]->clean_shutdown()) << "the marker is valid for one start only";
 }
 
 // A disk fails, the topic is deleted and recreated on another disk, and the first disk returns.
@@ -142,7 +142,7 @@ TEST_F(LogRegistryTest, LogOfDeletedTopicDoesNotReplaceCurrentLog) {
   EXPECT_EQ(report.logs.front().topic_id, kTopicId);
   EXPECT_EQ(report.logs.front().log->log_end_offset(), Offset(3));
   EXPECT_EQ(registry_->DirectoryOf({"t", PartitionIndex(0)}), Uuid(1000, 1));
-  EXPECT_FALSE(directory_.file_system().Exists(both[0] + "/t-0")) << "set aside";
+  EXPECT_FALSE(directory_.file_system().Exists(both[0] + "/t-0")) << "the log is renamed as a stray log";
 }
 
 TEST_F(LogRegistryTest, PreservesIncarnationIdOfUnacknowledgedRegistration) {
@@ -294,7 +294,8 @@ TEST_F(LogRegistryTest, RemovedLogsAreGoneAfterTheNextStart) {
   auto read = loaded.log->Read({.offset = Offset(0), .max_bytes = 1000, .upper_bound = Offset(3)});
   auto path = registry_->Remove(*loaded.log);
   ASSERT_TRUE(path.ok()) << path.status();
-  EXPECT_EQ(testing::ReadSlice(read->records).size(), SimpleBatch(3).size()) << "a fetch under way goes on";
+  EXPECT_EQ(testing::ReadSlice(read->records).size(), SimpleBatch(3).size())
+      << "a fetch in progress can still read the file";
   EXPECT_EQ(registry_->DirectoryOf(loaded.partition), std::nullopt);
   LoadedLog again = Create("t", 0);
   EXPECT_EQ(again.log->log_end_offset(), Offset(0));
@@ -328,7 +329,7 @@ TEST_F(LogRegistryTest, ABadPartitionDoesNotStopTheOthers) {
   ASSERT_TRUE(directory_.file_system().CreateDirectories(Path(0) + "/bad-0/00000000000000000000.log").ok());
   ASSERT_TRUE(TryOpen().ok());
   LoadReport report = Load();
-  EXPECT_EQ(report.logs.size(), 1u) << "a directory in place of a segment is no segment";
+  EXPECT_EQ(report.logs.size(), 1u) << "a directory with a segment's name is not a segment";
 }
 
 TEST(FlushScheduleTest, LimitsUnflushedBytesPerLogInTotalAndByAge) {

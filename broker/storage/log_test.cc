@@ -54,7 +54,7 @@ TEST_F(LogTest, ReadStartsAtBatchThatContainsOffset) {
   EXPECT_EQ(HeaderOf(Read(555)).base_offset, Offset(550));
   EXPECT_EQ(Read(550).size(), size * 45);
   EXPECT_EQ(Read(550, 1).size(), size) << "at least one batch";
-  EXPECT_EQ(Read(550, size * 2 + 5).size(), size * 2 + 5) << "cut as Kafka cuts";
+  EXPECT_EQ(Read(550, size * 2 + 5).size(), size * 2 + 5) << "the last batch is truncated, as in Kafka";
   EXPECT_EQ(Read(0, 1 << 20, 20).size(), size * 2) << "up to the high watermark";
   EXPECT_EQ(Read(20, 1 << 20, 20).size(), 0u);
   EXPECT_EQ(Read(1000).size(), 0u);
@@ -70,7 +70,7 @@ TEST_F(LogTest, LargeReadEndsOnBatchBoundary) {
   EXPECT_EQ(Read(0, batch.size() * 5 / 2).size(), batch.size() * 2);
   EXPECT_EQ(Read(30'000, batch.size() * 7 / 2).size(), batch.size() * 3);
   EXPECT_EQ(Read(30'000, batch.size() * 3).size(), batch.size() * 3);
-  EXPECT_EQ(Read(80'000, batch.size() * 9).size(), batch.size() * 2) << "all that there is";
+  EXPECT_EQ(Read(80'000, batch.size() * 9).size(), batch.size() * 2) << "all remaining batches are returned";
 }
 
 TEST_F(LogTest, RollsBySizeAndReadsAcrossSegments) {
@@ -207,7 +207,8 @@ TEST_F(LogTest, TransactionsHoldTheLastStableOffset) {
   EXPECT_EQ(Append(MarkerBatch(1, 0, true, -1), AppendOrigin::kCoordinator).rejection,
             AppendRejection::kTransactionCoordinatorFenced);
   Crash();
-  EXPECT_EQ(File("00000000000000000000.txnindex").size(), 34u) << "rebuilt, not doubled";
+  EXPECT_EQ(File("00000000000000000000.txnindex").size(), 34u)
+      << "the rebuilt index has no duplicate entries";
 }
 
 TEST_F(LogTest, TornTailIsCutOff) {
@@ -337,7 +338,7 @@ TEST_F(LogTest, AcceptsAppendsAfterTruncation) {
     Append(SimpleBatch(10, 1000 + i * 10));
   }
   ASSERT_TRUE(log_->TruncateTo(Offset(515)).ok());
-  EXPECT_EQ(log_->log_end_offset(), Offset(510)) << "the batch that holds the offset goes as a whole";
+  EXPECT_EQ(log_->log_end_offset(), Offset(510)) << "the whole batch that contains the offset is removed";
   EXPECT_EQ(log_->latest_epoch(), LeaderEpoch(5));
   // This epoch starts without any record, so the next leader does not know it.
   ASSERT_TRUE(log_->AssignEpochStart(LeaderEpoch(77), Offset(510)).ok());
@@ -363,7 +364,7 @@ TEST_F(LogTest, FlushedBytesDoNotCountAsUnflushed) {
   for (int i = 0; i < 3; ++i) Append(SimpleBatch(10));
   Flush();
   Crash();
-  EXPECT_EQ(log_->unflushed_bytes(), 0U) << "a recovery has read it once more";
+  EXPECT_EQ(log_->unflushed_bytes(), 0U) << "recovery has already read these bytes";
   Append(SimpleBatch(1));
   EXPECT_EQ(log_->unflushed_bytes(), SimpleBatch(1).size());
   ASSERT_TRUE(log_->TruncateTo(Offset(30)).ok());
@@ -439,7 +440,7 @@ TEST_F(LogTest, LoadsLogWithVeryLargeProducerSnapshot) {
   }
   const Status opened = TryOpen(true, 5);
   ASSERT_TRUE(opened.ok()) << opened;
-  EXPECT_TRUE(log_->KnowsProducer(ProducerId(9))) << "from its batch";
+  EXPECT_TRUE(log_->KnowsProducer(ProducerId(9))) << "the producer is restored from its batch";
 }
 
 TEST_F(LogTest, RetentionByTimeSizeAndStartOffset) {
@@ -449,7 +450,8 @@ TEST_F(LogTest, RetentionByTimeSizeAndStartOffset) {
   for (int i = 0; i < 100; ++i) Append(SimpleBatch(10, 1000 + i * 10));
   const size_t segments = log_->segment_count();
   EXPECT_EQ(log_->ApplyRetention(1'500, Offset(1000)).value(), 0);
-  EXPECT_EQ(log_->ApplyRetention(1'000'000, Offset(0)).value(), 0) << "nothing past the high watermark";
+  EXPECT_EQ(log_->ApplyRetention(1'000'000, Offset(0)).value(), 0)
+      << "records above the high watermark are retained";
   EXPECT_EQ(log_->ApplyRetention(2'200, Offset(1000)).value(), 1);
   EXPECT_GT(log_->log_start_offset(), Offset(0));
   EXPECT_EQ(log_->TakeDeletedFiles().size(), 3u);
@@ -466,7 +468,7 @@ TEST_F(LogTest, RetentionByTimeSizeAndStartOffset) {
   config_.retention_bytes = 0;
   log_->set_config(std::make_shared<LogConfig>(config_));
   EXPECT_EQ(log_->ApplyRetention(2'500, Offset(1000)).value(), 1);
-  EXPECT_EQ(log_->size_bytes(), 0u) << "the active segment was rolled and went";
+  EXPECT_EQ(log_->size_bytes(), 0u) << "the active segment was rolled and deleted";
   EXPECT_EQ(log_->log_start_offset(), Offset(1000));
   Crash();
   EXPECT_EQ(log_->log_end_offset(), Offset(1000));

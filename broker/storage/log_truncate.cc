@@ -41,8 +41,8 @@ Status Log::TruncateTo(Offset offset) {
     return OkStatus();
   }
   if (offset < segments_->at(0).base_offset()) return TruncateFullyAndStartAt(offset);
-  log::Info("storage", "truncating {} from {} to {}", ToString(partition_), log_end_offset_.value(),
-            offset.value());
+  log::Info("storage", "Truncating {} from offset {} to offset {}.", ToString(partition_),
+            log_end_offset_.value(), offset.value());
   segments_->recent().Clear();
   ++generation_;
   // The segments are removed from the end, so that a crash in between leaves no gap.
@@ -73,7 +73,8 @@ Status Log::ReloadProducers(Offset end_offset, int64_t now_ms) {
 
 Status Log::TruncateFullyAndStartAt(Offset offset) {
   if (begun_) DOHLE_RETURN_IF_ERROR(CreateFiles());
-  log::Info("storage", "removing all of {} and starting at {}", ToString(partition_), offset.value());
+  log::Info("storage", "Removing all records of {} and starting an empty log at offset {}.",
+            ToString(partition_), offset.value());
   segments_->recent().Clear();
   ++generation_;
   while (!segments_->empty()) DOHLE_RETURN_IF_ERROR(RemoveSegment(segments_->size() - 1));
@@ -96,8 +97,9 @@ Status Log::TruncateFullyAndStartAt(Offset offset) {
 
 Status Log::AdvanceLogStartOffset(Offset offset) {
   if (offset > log_end_offset_)
-    return MakeStatus(StatusCode::kOutOfRange, "log start offset {} of {} lies past the log end {}",
-                      offset.value(), ToString(partition_), log_end_offset_.value());
+    return MakeStatus(StatusCode::kOutOfRange,
+                      "the log start offset {} of {} is beyond the log end offset {}", offset.value(),
+                      ToString(partition_), log_end_offset_.value());
   if (offset <= log_start_offset_) return OkStatus();
   log_start_offset_ = offset;
   if (epochs_->TruncateFromStart(offset)) SaveEpochsSoon();
@@ -132,7 +134,7 @@ StatusOr<int> Log::ApplyRetention(int64_t now_ms, Offset high_watermark) {
     // only after the other segments have been deleted.
     if (segments_->size() == 1) done = Roll(log_end_offset_, now_ms, /*dropping=*/true);
     if (!done.ok()) break;
-    log::Info("storage", "{}: deleting the segment at {} ({})", ToString(partition_),
+    log::Info("storage", "Deleting the segment at offset {1} of {0} because of {2}.", ToString(partition_),
               segments_->at(0).base_offset().value(), plan.reason);
     done = RemoveSegment(0);
     if (done.ok()) ++removed;

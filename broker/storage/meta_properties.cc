@@ -61,11 +61,12 @@ StatusOr<MetaProperties> ParseMetaProperties(std::string_view text) {
   if (get("version") != "1") return Wrong("the version is not 1");
   MetaProperties parsed;
   parsed.cluster_id = get("cluster.id");
-  if (parsed.cluster_id.empty()) return Wrong("no cluster.id");
+  if (parsed.cluster_id.empty()) return Wrong("cluster.id is missing");
   int32_t node_id = -1;
   const std::string_view node = get("node.id");
   const auto [end, error] = std::from_chars(node.data(), node.data() + node.size(), node_id);
-  if (error != std::errc() || end != node.data() + node.size() || node_id < 0) return Wrong("no node.id");
+  if (error != std::errc() || end != node.data() + node.size() || node_id < 0)
+    return Wrong("node.id is missing or invalid");
   parsed.node_id = NodeId(node_id);
   // A directory that was formatted before KIP-858 has no id, so its id remains zero.
   if (const std::string_view id = get("directory.id"); !id.empty()) {
@@ -89,7 +90,7 @@ Status FormatLogDirectory(env::FileSystem& file_system, const std::string& direc
   DOHLE_RETURN_IF_ERROR(file_system.CreateDirectories(directory));
   const std::string path = env::JoinPath(directory, kMetaPropertiesFile);
   if (file_system.Exists(path))
-    return MakeStatus(StatusCode::kAlreadyExists, "{} is formatted already", directory);
+    return MakeStatus(StatusCode::kAlreadyExists, "{} is already formatted", directory);
   return file_system.WriteWhole(path, EncodeMetaProperties(properties, now_ms));
 }
 

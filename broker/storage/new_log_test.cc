@@ -74,7 +74,7 @@ TEST_F(NewLogTest, IsAnEmptyLogToItsReaders) {
   EXPECT_EQ(log_->EndOffsetForEpoch(LeaderEpoch(1)), (EpochEnd{LeaderEpoch(1), Offset(0)}));
   EXPECT_EQ(*log_->ApplyRetention(5, Offset(0)), 0);
   EXPECT_TRUE(log_->MaybeRoll(INT64_MAX / 2, true).ok());
-  EXPECT_TRUE(log_->TruncateTo(Offset(0)).ok()) << "forgets the epoch, which had no record";
+  EXPECT_TRUE(log_->TruncateTo(Offset(0)).ok()) << "this removes the epoch, which has no records";
   EXPECT_FALSE(log_->needs_flush());
   EXPECT_TRUE(log_->PlanFlush()->files.empty());
   EXPECT_FALSE(log_->has_files());
@@ -107,8 +107,8 @@ TEST_F(NewLogTest, AFullDiskIsTriedAgain) {
   EXPECT_TRUE(absl::IsResourceExhausted(Append().status()));
   EXPECT_TRUE(absl::IsResourceExhausted(log_->CreateFiles()));
   EXPECT_FALSE(log_->has_files());
-  EXPECT_EQ(In("/d"), Names()) << "nothing half made stays";
-  EXPECT_TRUE(log_->Close().ok()) << "it has nothing that could be lost";
+  EXPECT_EQ(In("/d"), Names()) << "no partially created files remain";
+  EXPECT_TRUE(log_->Close().ok()) << "the log has no records that could be lost";
   disk_.set_capacity(disk_.used_bytes() + 100'000);
   ASSERT_TRUE(Append().ok());
   EXPECT_EQ(In("/d/t-0"), kFiles);

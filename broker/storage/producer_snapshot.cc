@@ -48,16 +48,18 @@ std::string EncodeProducerSnapshot(const absl::flat_hash_map<ProducerId, Produce
 }
 
 Status LoadProducerSnapshot(std::string_view bytes, ProducerStates& into) {
-  if (bytes.size() < kHeaderBytes) return MakeStatus(StatusCode::kDataLoss, "producer snapshot is cut");
+  if (bytes.size() < kHeaderBytes)
+    return MakeStatus(StatusCode::kDataLoss, "the producer snapshot is incomplete");
   const auto version = LoadBig<int16_t>(bytes.data());
   if (version != kVersion)
-    return MakeStatus(StatusCode::kDataLoss, "producer snapshot of version {}", version);
+    return MakeStatus(StatusCode::kDataLoss, "the producer snapshot has the unsupported version {}", version);
   if (LoadBig<uint32_t>(bytes.data() + 2) != Crc32c(bytes.substr(kCrcEnd)))
-    return MakeStatus(StatusCode::kDataLoss, "producer snapshot is corrupt: wrong CRC");
+    return MakeStatus(StatusCode::kDataLoss, "the producer snapshot is corrupt: its CRC does not match");
   const auto count = LoadBig<int32_t>(bytes.data() + kCrcEnd);
   if (count < 0 || bytes.size() - kHeaderBytes != static_cast<size_t>(count) * kEntryBytes)
-    return MakeStatus(StatusCode::kDataLoss, "producer snapshot has {} bytes for {} producers", bytes.size(),
-                      count);
+    return MakeStatus(StatusCode::kDataLoss,
+                      "the producer snapshot has {} bytes, which is the wrong size for {} producers",
+                      bytes.size(), count);
   const char* at = bytes.data() + kHeaderBytes;
   for (int32_t i = 0; i < count; ++i, at += kEntryBytes) {
     ProducerEntry entry;

@@ -78,7 +78,7 @@ Status ProducerSnapshotFiles::LoadLatest(env::FileSystem& file_system, const std
       return OkStatus();
     }
     if (!IndicatesDamage(loaded)) return loaded;
-    log::Warning("storage", "{}: {}; using the one before", path, Message(loaded));
+    log::Warning("storage", "Cannot load {}: {}. Using the previous producer snapshot.", path, Message(loaded));
     DOHLE_RETURN_IF_ERROR(file_system.Remove(path));
     offsets_.pop_back();
   }

@@ -44,7 +44,7 @@ const char* WalkRecords(std::string_view payload, int32_t count, See see) {
       return "record is longer than its content";
     see(i, walked);
   }
-  return all.empty() ? nullptr : "bytes behind the last record";
+  return all.empty() ? nullptr : "unexpected bytes after the last record";
 }
 
 }  // namespace dohle::storage

@@ -22,7 +22,7 @@ RetentionPlan PlanRetention(std::span<const SegmentFacts> facts, size_t segment_
 
   size_t i = 0;
   while (removable(i) && end_of(i) <= log_start_offset && i + 1 < segment_count) ++i;
-  offer(static_cast<int>(i), "below the log start offset");
+  offer(static_cast<int>(i), "the log start offset");
   if (!config.cleanup_delete) return plan;
 
   if (config.retention_ms >= 0) {

@@ -70,7 +70,7 @@ Status Segment::EnsureIndexesLoaded() {
   Status loaded = offset_index_.file().Load(place_);
   if (loaded.ok()) loaded = time_index_.file().Load(place_);
   if (loaded.code() != StatusCode::kNotFound) return loaded;
-  log::Warning("storage", "{} has no index, rebuilding it", place_.Path(kLogSuffix));
+  log::Warning("storage", "The segment {} has no index. Rebuilding it.", place_.Path(kLogSuffix));
   return RebuildIndexes();
 }
 
@@ -98,7 +98,7 @@ Status Segment::Append(std::string_view bytes, std::span<const BatchHeader> head
   remains_ = true;
   if (Status cut = CutRemains(); !cut.ok()) {
     log::Error("storage",
-               "cannot cut {} back to {} bytes after a failed append, trying again at the next: {}",
+               "Cannot truncate {} to {} bytes after a failed append. The next append will try again: {}",
                place_.Path(kLogSuffix), size_, Message(cut));
   }
   return done;
@@ -266,7 +266,7 @@ StatusOr<std::optional<BatchPosition>> Segment::Find(Offset offset, bool may_blo
       }
       if (absl::IsDataLoss(next.status()) && !env::IsDeviceFailure(next.status()))
         return MakeStatus(StatusCode::kDataLoss,
-                          "{} is corrupt: {}; consumers must seek past it, or the file be restored",
+                          "{} is corrupt: {}. Restore the file, or make consumers seek past the damage",
                           place.Path(kLogSuffix), Message(next.status()));
       if (!next.ok()) return next.status();
       if (!*next) return std::nullopt;
@@ -281,13 +281,14 @@ StatusOr<std::optional<BatchPosition>> Segment::Find(Offset offset, bool may_blo
     }
     if (attempt == 1) break;
     if (!may_block)
-      return MakeStatus(StatusCode::kUnavailable, "index of {} must be rebuilt", place.Path(kLogSuffix));
-    log::Warning("storage", "{} doesn't fit its log (position {}), rebuilding it", place_.Path(kIndexSuffix),
-                 start.position);
+      return MakeStatus(StatusCode::kUnavailable, "the index of {} must be rebuilt", place.Path(kLogSuffix));
+    log::Warning("storage", "The index {} does not match its segment at position {}. Rebuilding it.",
+                 place_.Path(kIndexSuffix), start.position);
     DOHLE_RETURN_IF_ERROR(RebuildIndexes());
     DOHLE_ASSIGN_OR_RETURN(start, offset_index_.Lookup(place, offset));
   }
-  return MakeStatus(StatusCode::kDataLoss, "{} has no batch where its index says", place_.Path(kLogSuffix));
+  return MakeStatus(StatusCode::kDataLoss, "{} has no batch at the position that its index gives",
+                    place_.Path(kLogSuffix));
 }
 
 StatusOr<uint64_t> Segment::EndOfBatchesBelow(Offset offset, bool may_block) {

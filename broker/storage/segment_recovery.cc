@@ -162,7 +162,8 @@ StatusOr<bool> SegmentRecovery::SkipDamage(env::File& file, Offset synced, uint6
 }
 
 Status SegmentRecovery::CutTail(uint64_t position) {
-  log::Warning("storage", "{}: the batch at position {} is not whole, cutting {} bytes off",
+  log::Warning("storage",
+               "The segment {} has an incomplete or corrupt batch at position {}. Truncating {} bytes.",
                segment_.place_.Path(kLogSuffix), position, segment_.size_ - position);
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, segment_.file());
   DOHLE_RETURN_IF_ERROR(file->Truncate(position));

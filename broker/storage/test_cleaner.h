@@ -127,7 +127,7 @@ class LogCleanerFixture : public ::testing::Test {
       const std::string bytes = ReadSlice(read->records);
       for (size_t at = 0; at < bytes.size();) {
         const BatchHeader header = DecodeBatchHeader(bytes.data() + at);
-        EXPECT_GE(header.base_offset, offset) << "offsets go back";
+        EXPECT_GE(header.base_offset, offset) << "the offsets decrease";
         batches.push_back(bytes.substr(at, static_cast<size_t>(header.size())));
         EXPECT_TRUE(BatchCrcMatches(batches.back()));
         offset = header.next_offset();

@@ -26,7 +26,7 @@ StatusOr<std::vector<AbortedTransactionEntry>> ReadTransactionIndex(const Segmen
   for (size_t at = 0; at < content->size(); at += kAbortedTransactionBytes) {
     const char* entry = content->data() + at;
     if (LoadBig<int16_t>(entry) != 0)
-      return MakeStatus(StatusCode::kDataLoss, "{} has an entry of version {}", path,
+      return MakeStatus(StatusCode::kDataLoss, "{} has an entry with the unsupported version {}", path,
                         LoadBig<int16_t>(entry));
     entries.push_back({ProducerId(LoadBig<int64_t>(entry + 2)), Offset(LoadBig<int64_t>(entry + 10)),
                        Offset(LoadBig<int64_t>(entry + 18)), Offset(LoadBig<int64_t>(entry + 26))});

@@ -306,7 +306,7 @@ def test_corrupt_closed_segment(testbed):
     produce(broker, "t", 0, large(200, 210))
     equal(large(next_offset, 210), consume(broker, "t", 0, next_offset), "the records after new writes")
     if testbed.kind == "dohle":
-        contains("\n".join(lines_with(broker, "t-0", "fetch fails")), first.name[:20], "the log lines about the failed fetch")
+        contains("\n".join(lines_with(broker, "t-0", "fetch failed")), first.name[:20], "the log lines about the failed fetch")
         equal(0.0, Admin(broker).scrape().get("kafka_log_logmanager_offlinelogdirectorycount"),
               "the number of offline directories")
     broker.stop()
@@ -327,7 +327,7 @@ def test_corrupt_unflushed_tail(testbed):
     broker.restart()
     equal(large(0, base + 12), consume(broker, "t", 0), "the records after a restart")
     if testbed.kind == "dohle":
-        check(lines_with(broker, active.name, "is not whole, cutting"), "the broker did not log the truncation")
+        check(lines_with(broker, active.name, "has an incomplete or corrupt batch", "Truncating"), "the broker did not log the truncation")
     broker.stop()
 
 

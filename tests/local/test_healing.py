@@ -112,7 +112,7 @@ def test_healing_corrupt(world):
         snapshot.unlink()
     _fence(world)
     await_in_sync(world)
-    check(any("torn-0 is corrupt and is removed" in line for line in _broker_log(world, 1)),
+    check(any("torn-0 is corrupt and will be removed" in line for line in _broker_log(world, 1)),
           "the broker did not log the removal of the corrupt log")
     equal(untouched, logs[1].stat().st_ino, "the inode of another partition's segment")
     finish_stream(world, stream, "torn", 3)
