@@ -12,7 +12,8 @@ StatusOr<uint16_t> ParsePort(std::string_view text) {
   uint16_t port = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
   if (error != std::errc() || end != text.data() + text.size()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "a port is a number from 0 to 65535, not \"{}\"", text);
+    return MakeStatus(StatusCode::kInvalidArgument, "the port must be a number from 0 to 65535, not \"{}\"",
+                      text);
   }
   return port;
 }
@@ -20,7 +21,7 @@ StatusOr<uint16_t> ParsePort(std::string_view text) {
 StatusOr<bool> ParseSwitch(std::string_view flag, std::string_view text) {
   if (text == "true") return true;
   if (text == "false") return false;
-  return MakeStatus(StatusCode::kInvalidArgument, "{} is true or false, not \"{}\"", flag, text);
+  return MakeStatus(StatusCode::kInvalidArgument, "{} must be true or false, not \"{}\"", flag, text);
 }
 
 // Iterates over the arguments. The value of a flag is the text after '=', or else the next argument.
@@ -87,7 +88,7 @@ Status TakeFlag(std::string_view argument, Flags& flags, OperatorCommand& comman
   } else if (argument == "--version") {
     command.action = Action::kVersion;
   } else {
-    return MakeStatus(StatusCode::kInvalidArgument, "there is no flag {}; see --help", argument);
+    return MakeStatus(StatusCode::kInvalidArgument, "unknown flag {}; see --help", argument);
   }
   return OkStatus();
 }
@@ -98,7 +99,7 @@ Status TakeWords(const std::vector<std::string>& words, OperatorCommand& command
   const std::string& verb = words[0];
   const auto need = [&](size_t least, size_t most, std::string_view form) {
     if (words.size() - 1 >= least && words.size() - 1 <= most) return OkStatus();
-    return MakeStatus(StatusCode::kInvalidArgument, "the form is: dohle-operator {}", form);
+    return MakeStatus(StatusCode::kInvalidArgument, "usage: dohle-operator {}", form);
   };
   if (verb == "get") {
     DOHLE_RETURN_IF_ERROR(need(1, 2, "get KIND [NAME] --local DIR"));
@@ -118,22 +119,22 @@ Status TakeWords(const std::vector<std::string>& words, OperatorCommand& command
     command.action = Action::kCheck;
     if (command.check_ready.empty() == command.check_bootstrap.empty()) {
       return MakeStatus(StatusCode::kInvalidArgument,
-                        "the form is: dohle-operator check --ready HOST:PORT, or check --bootstrap HOST:PORT "
+                        "usage: dohle-operator check --ready HOST:PORT, or check --bootstrap HOST:PORT "
                         "[--topics A,B]");
     }
     return need(0, 0, "check --ready HOST:PORT | check --bootstrap HOST:PORT [--topics A,B]");
   } else if (verb == "remove-finalizers") {
     command.action = Action::kRemoveFinalizers;
     if (!command.local_directory) return need(0, 0, "remove-finalizers [--watch-namespace NAME]");
-    return MakeStatus(StatusCode::kInvalidArgument, "remove-finalizers is for Kubernetes; omit --local");
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "remove-finalizers works only on Kubernetes, so it does not accept --local");
   } else if (verb == "apply") {
     DOHLE_RETURN_IF_ERROR(need(1, 1, "apply FILE --local DIR"));
     command.action = Action::kApply;
     command.file = words[1];
     return OkStatus();
   } else {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "there is no command {}: get, describe, apply, delete, or none to serve", verb);
+    return MakeStatus(StatusCode::kInvalidArgument, "unknown command {}; see --help", verb);
   }
   command.kind = words[1];
   if (words.size() > 2) command.name = words[2];
@@ -159,8 +160,8 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
   if (command.action == Action::kRemoveFinalizers) return command;
   if (command.action != Action::kServe && command.action != Action::kCheck && !command.local_directory) {
     return MakeStatus(StatusCode::kInvalidArgument,
-                      "this command acts on a local operator: say which with --local DIR; on Kubernetes use "
-                      "kubectl");
+                      "this command works only in local mode. Specify the directory with --local DIR, or use "
+                      "kubectl on Kubernetes");
   }
   return command;
 }
@@ -172,33 +173,34 @@ std::string LeaseName(std::string_view watched, std::string_view lease_namespace
 }
 
 std::string_view OperatorHelpText() {
-  return R"(dohle-operator: runs Dohle clusters and keeps their topics, on Kubernetes or without it.
+  return R"(dohle-operator: manages Dohle clusters and their topics, on Kubernetes or on a single machine.
 
-  dohle-operator [flags]                    on Kubernetes: looks after Cluster and Topic resources
-  dohle-operator --local DIR [flags]        without it: runs what the YAML files in DIR describe, here and now
-  dohle-operator get KIND [NAME] --local DIR        shows resources (clusters, topics, pods, events, ...)
-  dohle-operator describe KIND NAME --local DIR     shows one with its status and events
-  dohle-operator apply FILE --local DIR             puts the file's resources into DIR
-  dohle-operator delete KIND NAME --local DIR       deletes a resource and removes its document from DIR
-  dohle-operator delete FILE --local DIR            does the same for all resources that the file describes
-  dohle-operator check --ready HOST:PORT            waits until it says so on /readyz, for 30 s
-  dohle-operator check --bootstrap HOST:PORT [--topics A,B]    waits until it answers and they have leaders
-  dohle-operator remove-finalizers [flags]          after uninstalling: lets Topics be deleted without an operator
+  dohle-operator [flags]                          Manages Cluster and Topic resources on Kubernetes.
+  dohle-operator --local DIR [flags]              Runs the resources that DIR describes on this machine.
+  dohle-operator get KIND [NAME] --local DIR      Lists resources, such as clusters, topics, pods or events.
+  dohle-operator describe KIND NAME --local DIR   Shows a resource with its status and events.
+  dohle-operator apply FILE --local DIR           Validates a manifest and copies it into DIR.
+  dohle-operator delete KIND NAME --local DIR     Deletes a resource and removes its document from DIR.
+  dohle-operator delete FILE --local DIR          Deletes all resources that the file describes.
+  dohle-operator check --ready HOST:PORT          Waits up to 30 seconds for /readyz to report success.
+  dohle-operator check --bootstrap HOST:PORT [--topics A,B]
+      Waits up to 30 seconds until the cluster responds and all partitions of the given topics have leaders.
+  dohle-operator remove-finalizers [flags]        Lets Topics be deleted after the operator was uninstalled.
 
-  --local DIR             directory of manifests, watched for changes
-  --data DIR              where the local state and the brokers' data are kept (default: DIR/.dohle)
-  --plain                 lines instead of the live table
-  --kubeconfig FILE       default: the Pod's own account, else $KUBECONFIG, else ~/.kube/config
-  --watch-namespace NAME  only this namespace (default: all)
-  --lease-namespace NAME  where the leader's Lease is kept (default: the operator's own namespace)
-  --no-leader-election    for a single operator
-  --broker-image IMAGE    of Clusters that name none
-  --metrics-host HOST     default 0.0.0.0
-  --metrics-port PORT     metrics and health over HTTP (default 9404; 0: any free one)
-  --partition-metrics=false    do not publish kafka_* series, such as the lag in clusters that Topics name by address
-  --log-level LEVEL       debug, info, warn, error
-  --log-format FORMAT     text, json
-  --help, --version
+  --local DIR             Selects local mode, and watches the manifests in DIR for changes.
+  --data DIR              Stores local state and broker data in DIR (default: .dohle beside the manifests).
+  --plain                 Prints log lines instead of the live status table.
+  --kubeconfig FILE       Uses this file instead of the Pod's service account, $KUBECONFIG or ~/.kube/config.
+  --watch-namespace NAME  Manages only this namespace (default: all namespaces).
+  --lease-namespace NAME  Keeps the leader election Lease in this namespace (default: the operator's own).
+  --no-leader-election    Disables leader election. Use it only if a single operator runs.
+  --broker-image IMAGE    Sets the default image for Clusters without spec.image.
+  --metrics-host HOST     Serves metrics and health checks on this address (default: 0.0.0.0).
+  --metrics-port PORT     Serves metrics and health checks on this port (default: 9404; 0 picks a free port).
+  --partition-metrics=false  Omits the kafka_* metrics, such as the consumer lag of external clusters.
+  --log-level LEVEL       Sets the log level to debug, info, warn or error (default: info).
+  --log-format FORMAT     Sets the log format to text or json (default: text).
+  --help, --version       Prints this help or the version.
 )";
 }
 

@@ -36,7 +36,7 @@ TEST(OperatorCommandTest, PartitionMetricsCanBeDisabled) {
   EXPECT_FALSE(Parse({"--partition-metrics", "false"})->partition_metrics);
   const auto wrong = Parse({"--partition-metrics=no"});
   ASSERT_FALSE(wrong.ok());
-  EXPECT_EQ(Message(wrong.status()), "--partition-metrics is true or false, not \"no\"");
+  EXPECT_EQ(Message(wrong.status()), "--partition-metrics must be true or false, not \"no\"");
 }
 
 TEST(OperatorCommandTest, ParsesPositionalArguments) {

@@ -40,7 +40,7 @@ Status Write(env::FileSystem& file_system, const std::string& path, const std::s
 Status Check(env::FileSystem& file_system, const std::string& path, const std::string& content) {
   DOHLE_ASSIGN_OR_RETURN(const std::string there, file_system.ReadWhole(path));
   if (there == content) return OkStatus();
-  return MakeStatus(StatusCode::kFailedPrecondition, "{} is not up to date: run dohle-crd --write", path);
+  return MakeStatus(StatusCode::kFailedPrecondition, "{} is out of date. Run dohle-crd --write", path);
 }
 
 int Main(int argc, char** argv) {

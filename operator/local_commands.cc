@@ -46,7 +46,7 @@ StatusOr<const local::Kind*> KindCalled(const std::string& word) {
     }
   }
   return MakeStatus(StatusCode::kInvalidArgument,
-                    "there is no kind {}: clusters, topics, pods, services, events, ...", word);
+                    "unknown kind {}. Use a kind such as clusters, topics, pods, services or events", word);
 }
 
 StatusOr<env::Endpoint> ParseEndpoint(const std::string& text) {
@@ -57,8 +57,9 @@ StatusOr<env::Endpoint> ParseEndpoint(const std::string& text) {
 env::Task<StatusOr<Json>> ReadObjects(env::Env* env, std::string data_directory) {
   const StatusOr<std::string> address = env->file_system.ReadWhole(HttpAddressFile(data_directory));
   if (!address.ok()) {
-    co_return MakeStatus(StatusCode::kUnavailable,
-                         "no operator runs here: start one with `dohle-operator --local DIR`");
+    co_return MakeStatus(
+        StatusCode::kUnavailable,
+        "no operator is running for this directory. Start one with `dohle-operator --local DIR`");
   }
   const StatusOr<env::Endpoint> endpoint = ParseEndpoint(*address);
   if (!endpoint.ok()) co_return endpoint.status();
@@ -68,7 +69,7 @@ env::Task<StatusOr<Json>> ReadObjects(env::Env* env, std::string data_directory)
   const StatusOr<http::HttpAnswer> answer =
       co_await http::HttpGet(env->transport, *env->executors[0], *endpoint, "/objects", options);
   if (!answer.ok()) {
-    co_return MakeStatus(StatusCode::kUnavailable, "the operator at {} doesn't answer ({})", *address,
+    co_return MakeStatus(StatusCode::kUnavailable, "the operator at {} does not respond: {}", *address,
                          Message(answer.status()));
   }
   co_return k8s::ParseJson(answer->body);
@@ -114,7 +115,7 @@ StatusOr<std::string> Description(const Json& objects, const std::string& kind, 
                             FindString(object, "note"));
     }
   }
-  if (text.empty()) return MakeStatus(StatusCode::kNotFound, "there is no {} called {}", kind, name);
+  if (text.empty()) return MakeStatus(StatusCode::kNotFound, "the {} {} does not exist", kind, name);
   return text + "\nEvents:\n" + (events.empty() ? "  none\n" : events);
 }
 
@@ -199,7 +200,7 @@ StatusOr<std::string> Apply(env::FileSystem& files, const std::string& file, con
       report +=
           local::ToString(local::ManifestFault{file, warning.line, warning.field, warning.sentence}) + "\n";
   }
-  return report + fmt::format("{} resources are in {}\n", documents.size(), there);
+  return report + fmt::format("Copied {} resources to {}.\n", documents.size(), there);
 }
 
 // Probes /readyz once. On success, returns a line to print.
@@ -209,8 +210,8 @@ env::Task<StatusOr<std::string>> CheckReady(env::Env* env, env::Endpoint endpoin
       co_await http::HttpGet(env->transport, *env->executors[0], endpoint, "/readyz", options);
   if (!answer.ok()) co_return answer.status();
   if (answer->status != 200) {
-    co_return MakeStatus(StatusCode::kUnavailable, "{} says {}: {}", ToString(endpoint), answer->status,
-                         answer->body);
+    co_return MakeStatus(StatusCode::kUnavailable, "{} responded with HTTP status {}: {}", ToString(endpoint),
+                         answer->status, answer->body);
   }
   co_return fmt::format("{} is ready\n", ToString(endpoint));
 }
@@ -225,10 +226,10 @@ env::Task<StatusOr<std::string>> CheckTopics(kafka::client::Admin* admin, std::s
     if (led) std::erase(missing, topic.name);
   }
   if (!missing.empty()) {
-    co_return MakeStatus(StatusCode::kUnavailable, "{} isn't there, or has a partition without a leader",
-                         missing[0]);
+    co_return MakeStatus(StatusCode::kUnavailable,
+                         "topic {} does not exist or has a partition without a leader", missing[0]);
   }
-  co_return fmt::format("{} topics are served\n", topics->size());
+  co_return fmt::format("The cluster serves {} topics.\n", topics->size());
 }
 
 }  // namespace
@@ -260,7 +261,7 @@ env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command
   kafka::client::ClusterClient client(env->transport, *env->executors[0], std::move(bootstrap), {});
   kafka::client::Admin admin(client);
   const env::MonotonicTime deadline = env->clock.Now() + kCheckPatience;
-  StatusOr<std::string> line = MakeStatus(StatusCode::kUnavailable, "not asked");
+  StatusOr<std::string> line = MakeStatus(StatusCode::kUnavailable, "the check did not run");
   while (!line.ok() && env->clock.Now() < deadline) {
     if (ready) {
       line = co_await CheckReady(env, *endpoint);

@@ -66,7 +66,7 @@ TEST_F(FileCommandsTest, ApplyDeletesNothing) {
   const std::string first = Topic("a") + "---\n" + Topic("b");
   Write("/a/topics.yaml", first);
   Write("/b/topics.yaml", Topic("b") + "---\n" + Topic("c"));
-  EXPECT_THAT(Apply("/a/topics.yaml"), HasSubstr("2 resources are in /d/topics.yaml"));
+  EXPECT_THAT(Apply("/a/topics.yaml"), HasSubstr("Copied 2 resources to /d/topics.yaml"));
   EXPECT_THAT(Apply("/b/topics.yaml"),
               HasSubstr("REFUSED /d/topics.yaml describes Topic a, which /b/topics.yaml does not"));
   EXPECT_EQ(There(), first);

@@ -49,9 +49,10 @@ struct LocalMode::Parts {
     DOHLE_RETURN_IF_ERROR(env.file_system.CreateDirectories(options.data_directory));
     auto locked = env.file_system.Lock(env::JoinPath(options.data_directory, ".lock"));
     if (!locked.ok()) {
-      return MakeStatus(locked.status().code(),
-                        "another operator runs on {}: stop it first, or use another DIR ({})",
-                        options.directory, Message(locked.status()));
+      return MakeStatus(
+          locked.status().code(),
+          "another operator is already running for {}. Stop it first, or use another directory ({})",
+          options.directory, Message(locked.status()));
     }
     lock = std::move(*locked);
     DOHLE_ASSIGN_OR_RETURN(

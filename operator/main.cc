@@ -71,7 +71,8 @@ StatusOr<Operator::Options> OptionsOnKubernetes(env::Env& env, const OperatorCom
   if (ns.empty()) ns = access.ns;
   if (ns.empty()) {
     return MakeStatus(StatusCode::kInvalidArgument,
-                      "say where the leader's Lease is kept: --lease-namespace, or --no-leader-election");
+                      "cannot determine the namespace for the leader election Lease. Set --lease-namespace, "
+                      "or use --no-leader-election");
   }
   options.lease = k8s::ObjectName{ns, LeaseName(command.watch_namespace, ns)};
   return options;
@@ -94,11 +95,11 @@ int ServeOnKubernetes(env::PosixEnv& posix, const OperatorCommand& command) {
     posix.Stop();
     return Fail(started);
   }
-  log::Info("operator", "dohle-operator {} looks after {} on {}; metrics and health on http://{}",
+  log::Info("operator", "Started dohle-operator {} for {} on {}. It serves metrics and health on http://{}",
             kOperatorVersion, command.watch_namespace.empty() ? "all namespaces" : command.watch_namespace,
             access->server, ToString(dohle.http()));
   posix.WaitForTermination();
-  log::Info("operator", "stopping");
+  log::Info("operator", "Stopping the operator.");
   env::RunAndWait(*env.executors[0], dohle.Stop());
   // This thread may destroy the client only after the client's executor has stopped.
   posix.Stop();
@@ -143,7 +144,8 @@ env::Task<void> ShowLines(LocalMode* local, env::StopSignal* stop) {
   }
 }
 
-constexpr std::string_view kStopping = "stopping the brokers; another Ctrl-C ends them at once";
+constexpr std::string_view kStopping =
+    "Stopping the brokers. Press Ctrl-C again to terminate them immediately.";
 
 // Writes `text` on an I/O thread. A terminal that is paused with Ctrl-S blocks the write, which must not stop
 // the operator from managing the brokers.
@@ -159,7 +161,7 @@ env::Task<void> ShowTable(env::BlockingPool* pool, LocalMode* local, env::StopSi
     const TableInput seen = local->Look();
     // The escape sequences move the cursor to the top left corner and clear the screen.
     std::string text =
-        "\x1b[H\x1b[2J" + StatusTable(seen) + "\nCtrl-C stops the brokers; their data stays.\n";
+        "\x1b[H\x1b[2J" + StatusTable(seen) + "\nPress Ctrl-C to stop the brokers. Their data is kept.\n";
     const bool shown = co_await Show(pool, std::move(text));
     if (!shown) co_return;
     const bool stopped = co_await stop->SleepFor(kTableInterval);
@@ -199,7 +201,8 @@ int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command) {
     posix.Stop();
     return Fail(started);
   }
-  log::Info("operator", "dohle-operator {} runs what {} describes; metrics and health on http://{}",
+  log::Info("operator",
+            "Started dohle-operator {} for the manifests in {}. It serves metrics and health on http://{}",
             kOperatorVersion, options.directory, ToString(local.http()));
   env::StopSignal stop;
   env::Spawn(*env.executors[0],
@@ -217,7 +220,7 @@ int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command) {
 int RunCommand(env::PosixEnv& posix, const OperatorCommand& command) {
   posix.Start();
   env::Env& env = posix.env();
-  StatusOr<std::string> text = MakeStatus(StatusCode::kInternal, "not run");
+  StatusOr<std::string> text = MakeStatus(StatusCode::kInternal, "the command did not run");
   if (command.action == OperatorCommand::Action::kCheck) {
     text = env::RunAndWait(*env.executors[0], RunCheck(&env, command));
   } else {

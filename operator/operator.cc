@@ -196,14 +196,16 @@ struct Operator::Parts {
   }
 
   void Collect(runtime::MetricSink& sink) {
-    sink.Gauge("dohle_operator_leader", "1 if this operator leads and acts.");
+    sink.Gauge("dohle_operator_leader", "1 if this operator is the leader, and 0 otherwise.");
     sink.Sample({}, Leads() ? 1 : 0);
-    sink.Gauge("dohle_operator_queue_depth", "Names that wait to be reconciled.");
+    sink.Gauge("dohle_operator_queue_depth", "The number of resources that are waiting to be reconciled.");
     sink.Sample({{"controller", "cluster"}}, static_cast<double>(clusters.queue().depth()));
-    sink.Gauge("dohle_operator_events_dropped", "Events that were not written.");
+    sink.Gauge("dohle_operator_events_dropped",
+               "The number of Events that were dropped instead of being written.");
     sink.Sample({}, static_cast<double>(recorder.counts().dropped));
     const auto& statuses = clusters.reconciler().statuses();
-    sink.Gauge("dohle_cluster_condition", "Conditions of Clusters: 1 true, 0 false, -1 unknown.");
+    sink.Gauge("dohle_cluster_condition",
+               "The status of a Cluster's condition: 1 for True, 0 for False and -1 for Unknown.");
     for (const auto& [name, status] : statuses) {
       SampleConditions(status.conditions, {{"namespace", name.ns}, {"dohle_cluster", name.name}}, &sink);
     }
@@ -213,14 +215,15 @@ struct Operator::Parts {
       double (*value)(const api::ClusterStatus&);
     };
     static constexpr Figure kFigures[] = {
-        {"dohle_cluster_offline_partitions", "Partitions without a leader.",
+        {"dohle_cluster_offline_partitions", "The number of partitions without a leader.",
          [](const api::ClusterStatus& s) { return static_cast<double>(s.offline_partitions); }},
-        {"dohle_cluster_under_replicated_partitions", "Partitions with fewer in-sync replicas than replicas.",
+        {"dohle_cluster_under_replicated_partitions",
+         "The number of partitions with a replica that is out of sync.",
          [](const api::ClusterStatus& s) { return static_cast<double>(s.under_replicated_partitions); }},
         {"dohle_cluster_topics_at_risk",
-         "Number of topics that the failure of one broker would make unavailable.",
+         "The number of topics that the failure of one broker would make unavailable.",
          [](const api::ClusterStatus& s) { return static_cast<double>(s.fault_tolerance.topics_at_risk); }},
-        {"dohle_cluster_brokers_ready", "Brokers that are ready.",
+        {"dohle_cluster_brokers_ready", "The number of ready brokers.",
          [](const api::ClusterStatus& s) { return static_cast<double>(s.ready_replicas); }},
     };
     for (const Figure& figure : kFigures) {
@@ -229,23 +232,26 @@ struct Operator::Parts {
         sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}}, figure.value(status));
       }
     }
-    sink.Gauge("dohle_cluster_plan_steps",
-               "Steps that are still to be taken, but for those that wait for their time or an approval.");
+    sink.Gauge(
+        "dohle_cluster_plan_steps",
+        "The number of pending plan steps, excluding those that wait for a scheduled time or an approval.");
     for (const auto& [name, steps] : clusters.reconciler().DueSteps()) {
       sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}}, static_cast<double>(steps));
     }
     sink.Gauge("dohle_cluster_canary_seconds",
-               "From producing a record to consuming it, the longest of all partitions, in the last roll of "
-               "brokers.");
+               "The highest latency from producing a canary record to consuming it, over all partitions, "
+               "during the last rolling restart.");
     for (const auto& [name, took] : clusters.reconciler().rolls().Canaries()) {
       sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}}, absl::ToDoubleSeconds(took));
     }
-    sink.Gauge("dohle_cluster_brokers", "Brokers that are asked for; 0 while it is hibernated.");
+    sink.Gauge("dohle_cluster_brokers",
+               "The desired number of brokers, or 0 while the Cluster is hibernated.");
     for (const auto& [name, cluster] : clusters.clusters().all()) {
       const int32_t asked = cluster->spec.hibernated ? 0 : cluster->spec.brokers;
       sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}}, asked);
     }
-    sink.Gauge("dohle_topic_condition", "Conditions of Topics: 1 true, 0 false, -1 unknown.");
+    sink.Gauge("dohle_topic_condition",
+               "The status of a Topic's condition: 1 for True, 0 for False and -1 for Unknown.");
     for (const auto& [name, topic] : topics.topics().all()) {
       const std::string cluster = topic->spec.cluster.value_or("");
       SampleConditions(topic->status.conditions,

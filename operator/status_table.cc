@@ -97,7 +97,7 @@ std::string StatusTable(const TableInput& input) {
   }
   std::string text = AlignedText(clusters) + "\n" + AlignedText(topics);
   if (ordered.size() > kMaxTableTopics) {
-    text += fmt::format("... and {} topics more\n", ordered.size() - kMaxTableTopics);
+    text += fmt::format("... and {} more topics\n", ordered.size() - kMaxTableTopics);
   }
   if (!input.faults.empty()) text += "\n";
   for (const std::string& fault : input.faults) text += fault + "\n";
@@ -121,13 +121,13 @@ std::vector<std::string> ChangedLines::Of(const TableInput& input) {
   for (const std::string& fault : input.faults) Add(fault, "", lines);
   for (const auto& [name, status] : input.clusters) {
     const std::string why = Why(status.conditions);
-    Add("cluster " + name.name,
-        status.phase + (status.phase == "Ready" ? ", clients connect to " + Bootstrap(status) : "") +
+    Add("Cluster " + name.name,
+        status.phase + (status.phase == "Ready" ? " and accepts clients at " + Bootstrap(status) : "") +
             (why.empty() ? "" : ": " + why),
         lines);
   }
   for (const TopicRow& topic : input.topics) {
-    Add("topic " + topic.name,
+    Add("Topic " + topic.name,
         (topic.ready ? fmt::format("ready with {} partitions", topic.partitions) : "not ready") +
             (topic.why.empty() ? "" : ": " + topic.why),
         lines);
@@ -136,7 +136,7 @@ std::vector<std::string> ChangedLines::Of(const TableInput& input) {
   for (auto it = told_.begin(); it != told_.end();) {
     const auto told = it++;
     if (told->second.look == look_) continue;
-    if (told->second.of_resource) gone.push_back(told->first + " is gone");
+    if (told->second.of_resource) gone.push_back(told->first + " was deleted");
     told_.erase(told);
   }
   std::sort(gone.begin(), gone.end());

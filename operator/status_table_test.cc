@@ -95,7 +95,7 @@ TEST(StatusTable, ShowsTheBusiestOfManyTopics) {
   const std::string table = StatusTable(input);
   EXPECT_THAT(table, Not(HasSubstr("t104")));
   EXPECT_THAT(table, HasSubstr("t105"));
-  EXPECT_THAT(table, HasSubstr("... and 5 topics more\n"));
+  EXPECT_THAT(table, HasSubstr("... and 5 more topics\n"));
 }
 
 TEST(ChangedLines, ReportsEachChangeOnce) {
@@ -104,19 +104,20 @@ TEST(ChangedLines, ReportsEachChangeOnce) {
   input.clusters[{"default", "quickstart"}] = Cluster();
   api::TopicStatus topic = Topic(0);
   Set(input, "orders", topic);
-  EXPECT_THAT(changed.Of(input), ElementsAre("cluster quickstart is Ready, clients connect to localhost:9092",
-                                             "topic orders is ready with 3 partitions"));
+  EXPECT_THAT(changed.Of(input),
+              ElementsAre("Cluster quickstart is Ready and accepts clients at localhost:9092",
+                          "Topic orders is ready with 3 partitions"));
   topic.bytes = 5;
   Set(input, "orders", topic);
   EXPECT_THAT(changed.Of(input), IsEmpty());
   topic.partitions = 5;
   Set(input, "orders", topic);
   input.faults = {"a.yaml:3: no"};
-  EXPECT_THAT(changed.Of(input), ElementsAre("a.yaml:3: no", "topic orders is ready with 5 partitions"));
+  EXPECT_THAT(changed.Of(input), ElementsAre("a.yaml:3: no", "Topic orders is ready with 5 partitions"));
   EXPECT_THAT(changed.Of(input), IsEmpty());
   input.topics.clear();
   input.faults.clear();
-  EXPECT_THAT(changed.Of(input), ElementsAre("topic orders is gone"));
+  EXPECT_THAT(changed.Of(input), ElementsAre("Topic orders was deleted"));
   EXPECT_THAT(changed.Of(input), IsEmpty());
 }
 

@@ -49,12 +49,11 @@ void DescribeUpgradeStatus(FieldVisitor& v, UpgradeStatus& u) {
   v.PlainText({.name = "image", .doc = "The most recent image with which all brokers were ready."}, u.image);
   v.PlainText({.name = "version", .doc = "The version of the broker in that image."}, u.version);
   v.Time({.name = "since", .doc = "The time since which all brokers have run that image."}, u.since_ms);
-  v.PlainText(
-      {.name = "availableImage",
-       .doc = "The image that the operator came with, if the brokers run another one and `spec.image` "
-              "isn't set."},
-      u.available);
-  v.Pairs({.name = "levels", .doc = "The feature levels that are in force."}, u.levels);
+  v.PlainText({.name = "availableImage",
+               .doc = "The operator's default image. It is present if the brokers run another image and "
+                      "`spec.image` is not set."},
+              u.available);
+  v.Pairs({.name = "levels", .doc = "The feature levels that are in effect."}, u.levels);
   v.PlainText({.name = "levelsOf",
                .doc = "The version to which the feature levels were last raised. Brokers cannot return to an "
                       "older version."},
@@ -74,8 +73,8 @@ void DescribeTopicAtRisk(FieldVisitor& v, TopicAtRisk& topic) {
 
 void DescribeFaultTolerance(FieldVisitor& v, FaultToleranceStatus& status) {
   v.Integer64({.name = "topicsAtRisk",
-               .doc = "The number of topics that the failure of one broker would take offline or close to "
-                      "producers that use `acks=all`."},
+               .doc = "The number of topics that the failure of one broker would take offline or make "
+                      "unavailable to producers that use `acks=all`."},
               status.topics_at_risk);
   v.ListOf({.name = "topics", .doc = "The first 50 of those topics, sorted by name."}, status.topics,
            DescribeTopicAtRisk);

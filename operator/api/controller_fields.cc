@@ -53,13 +53,13 @@ void DescribeDedicated(FieldVisitor& v, DedicatedControllers& controllers) {
 }
 
 void DescribeController(FieldVisitor& v, ControllerStatus& c) {
-  v.Integer32({.name = "id", .doc = "Its number (`node.id`).", .required = true}, c.id);
-  v.PlainText({.name = "pod", .doc = "Its Pod."}, c.pod);
-  v.PlainText({.name = "node", .doc = "The Node that it runs on."}, c.node);
-  v.PlainText({.name = "version", .doc = "The version that it runs."}, c.version);
-  v.Boolean({.name = "ready", .doc = "Whether it runs."}, c.ready);
-  v.Boolean({.name = "votes", .doc = "Whether it votes in the metadata quorum."}, c.votes);
-  v.Boolean({.name = "active", .doc = "Whether it is the active controller."}, c.active);
+  v.Integer32({.name = "id", .doc = "The controller's id (`node.id`).", .required = true}, c.id);
+  v.PlainText({.name = "pod", .doc = "The name of the controller's Pod."}, c.pod);
+  v.PlainText({.name = "node", .doc = "The Node on which the controller runs."}, c.node);
+  v.PlainText({.name = "version", .doc = "The version of the controller."}, c.version);
+  v.Boolean({.name = "ready", .doc = "True if the controller is ready."}, c.ready);
+  v.Boolean({.name = "votes", .doc = "True if the controller votes in the metadata quorum."}, c.votes);
+  v.Boolean({.name = "active", .doc = "True if this is the active controller."}, c.active);
 }
 
 }  // namespace
@@ -93,8 +93,8 @@ std::span<const CelRule> VotersRules() {
 }
 
 void DescribeControllerStatuses(FieldVisitor& v, std::vector<ControllerStatus>& controllers) {
-  v.ListOf({.name = "controllers", .doc = "Every dedicated controller.", .list_key = "id"}, controllers,
-           DescribeController);
+  v.ListOf({.name = "controllers", .doc = "Describes each dedicated controller.", .list_key = "id"},
+           controllers, DescribeController);
 }
 
 }  // namespace dohle::api

@@ -17,7 +17,7 @@ template <typename T>
 std::vector<Fault> Read(const Json& object, UnknownFields unknown, T& value) {
   std::vector<Fault> faults;
   if (!object.is_object()) {
-    faults.push_back({"", "the object must be an object"});
+    faults.push_back({"", "the resource must be a JSON object"});
     return faults;
   }
   Reader reader(object, "", unknown, faults);

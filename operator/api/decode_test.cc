@@ -218,15 +218,17 @@ TEST(DecodeTest, ValidatesTopics) {
   EXPECT_THAT(TopicFaults(R"({"cluster":"C"})"),
               ElementsAre(HasSubstr("spec.cluster: must consist of lower case")));
   EXPECT_THAT(TopicFaults(R"({"bootstrapServers":"a"})"),
-              ElementsAre(HasSubstr("spec.bootstrapServers: must be addresses as host:port")));
+              ElementsAre(HasSubstr("spec.bootstrapServers: must be a comma-separated list of addresses")));
   EXPECT_THAT(TopicFaults(R"({"bootstrapServers":"a:1,b:65536"})"), ElementsAre(HasSubstr("has a port")));
   EXPECT_THAT(
       TopicFaults(R"({"cluster":"c","partitions":0,"replicas":0})"),
       ElementsAre("spec.partitions: must be at least 1, not 0", "spec.replicas: must be at least 1, not 0"));
-  EXPECT_THAT(TopicFaults(R"({"cluster":"c","topicName":".."})"), ElementsAre(HasSubstr("can't be . or ..")));
+  EXPECT_THAT(TopicFaults(R"({"cluster":"c","topicName":".."})"),
+              ElementsAre(HasSubstr("must not be '.' or '..'")));
   EXPECT_THAT(TopicFaults(R"({"cluster":"c","topicName":"__x"})"),
-              ElementsAre(HasSubstr("can't begin with __")));
-  EXPECT_THAT(TopicFaults(R"({"cluster":"c","topicName":"a b"})"), ElementsAre(HasSubstr("must be letters")));
+              ElementsAre(HasSubstr("must not begin with __")));
+  EXPECT_THAT(TopicFaults(R"({"cluster":"c","topicName":"a b"})"),
+              ElementsAre(HasSubstr("must consist of letters")));
   EXPECT_THAT(Told(DecodeTopicSpec(Json::object()).faults), ElementsAre("spec: is required"));
 }
 
@@ -311,12 +313,12 @@ TEST(DecodeTest, DedicatedControllersMustBeOddAndExcludeVotingBrokers) {
 TEST(DecodeTest, ValidatesAutoscalingLikeTheCrd) {
   EXPECT_THAT(ClusterFaults(R"({"autoscaling":{"maxBrokers":6,"targetCpuPercent":50}})"), IsEmpty());
   EXPECT_THAT(ClusterFaults(R"({"autoscaling":{"maxBrokers":6,"minBrokers":7,"targetDiskPercent":50}})"),
-              ElementsAre("spec.autoscaling.minBrokers: must be at most maxBrokers, 6"));
+              ElementsAre("spec.autoscaling.minBrokers: must be at most maxBrokers, which is 6"));
   EXPECT_THAT(ClusterFaults(R"({"autoscaling":{"maxBrokers":6}})"),
               ElementsAre(HasSubstr("spec.autoscaling: must have targetBytesPerSecondPerBroker")));
   EXPECT_THAT(TopicFaults(R"({"cluster":"c","partitions":8,"autoscaling":
                               {"maxPartitions":6,"targetBytesPerSecondPerPartition":"10Mi"}})"),
-              ElementsAre("spec.autoscaling.maxPartitions: must be at least spec.partitions, 8"));
+              ElementsAre("spec.autoscaling.maxPartitions: must be at least spec.partitions, which is 8"));
   EXPECT_THAT(TopicFaults(R"({"cluster":"c","autoscaling":{"maxPartitions":6}})"),
               ElementsAre(HasSubstr("spec.autoscaling: must have targetBytesPerSecondPerPartition")));
 }

@@ -116,8 +116,8 @@ const TextForm kAdvertisedPortForm = {
     "must be a port number, which may contain the placeholders {id} and {nodePort}", IsAdvertisedPort, 65535};
 const TextForm kBootstrapServersForm = {
     R"re(^([-._a-zA-Z0-9]+|\[[0-9a-fA-F:.]+\]):[0-9]{1,5}(,([-._a-zA-Z0-9]+|\[[0-9a-fA-F:.]+\]):[0-9]{1,5})*$)re",
-    "must be addresses as host:port,host:port", IsBootstrapServers};
-const TextForm kTopicNameForm = {"^[-._a-zA-Z0-9]+$", "must be letters, digits, dots, underscores and dashes",
-                                 IsTopicName};
+    "must be a comma-separated list of addresses of the form host:port", IsBootstrapServers};
+const TextForm kTopicNameForm = {
+    "^[-._a-zA-Z0-9]+$", "must consist of letters, digits, dots, underscores and dashes", IsTopicName};
 
 }  // namespace dohle::api

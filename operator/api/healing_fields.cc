@@ -14,7 +14,7 @@ void DescribeHealing(FieldVisitor& v, Healing& healing) {
       {.name = "mode",
        .doc =
            "With `Auto`, the operator restarts brokers that hang, force-deletes Pods whose Node is gone or "
-           "out of service, and replaces claims whose volume is unusable if no data is lost by that. With "
+           "out of service, and replaces claims whose volume is unusable if that loses no data. With "
            "`Report`, it only describes these steps in `status.plan` and in the condition `Degraded`."},
       kHealingModes, healing.mode);
   v.Integer32(

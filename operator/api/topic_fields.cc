@@ -19,39 +19,39 @@ CelRule Immutable(std::string_view field, std::string message) {
 std::span<const CelRule> SpecRules() {
   static const CelRule kRules[] = {
       {"has(self.cluster) != has(self.bootstrapServers)",
-       "set either cluster (the name of a Cluster in this namespace) or bootstrapServers (the addresses of "
-       "any Kafka cluster), but not both"},
-      Immutable("cluster", "cluster can't be changed: restore the previous value, or create another Topic"),
+       "Set either cluster (the name of a Cluster in this namespace) or bootstrapServers (the addresses of "
+       "any Kafka cluster), but not both."},
+      Immutable("cluster", "cluster cannot be changed. Restore the previous value, or create another Topic."),
       Immutable("bootstrapServers",
-                "bootstrapServers can't be changed: restore the previous value, or create another Topic"),
+                "bootstrapServers cannot be changed. Restore the previous value, or create another Topic."),
       Immutable("topicName",
-                "topicName can't be changed, because Kafka cannot rename topics: restore the previous value, "
-                "or create another Topic"),
+                "topicName cannot be changed, because Kafka cannot rename topics. Restore the previous "
+                "value, or create another Topic."),
       {"!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions",
-       "autoscaling.maxPartitions is less than partitions: raise maxPartitions"}};
+       "autoscaling.maxPartitions is less than partitions. Raise maxPartitions."}};
   return kRules;
 }
 
 std::span<const CelRule> TopicNameRules() {
   static const CelRule kRules[] = {
-      {"self != '.' && self != '..'", "a topic can't be called . or ..: choose another topicName"},
+      {"self != '.' && self != '..'",
+       "The topic names '.' and '..' are not allowed. Choose another topicName."},
       {"!self.startsWith('__')",
-       "names that begin with __ are reserved for Kafka's internal topics: choose another topicName"}};
+       "Names that begin with __ are reserved for Kafka's internal topics. Choose another topicName."}};
   return kRules;
 }
 
 std::span<const CelRule> PartitionsRules() {
-  static const CelRule kRules[] = {
-      {"self >= oldSelf",
-       "partitions can't become fewer, because Kafka cannot remove partitions: restore the previous number, "
-       "or create a new topic"}};
+  static const CelRule kRules[] = {{"self >= oldSelf",
+                                    "partitions cannot be decreased, because Kafka cannot remove partitions. "
+                                    "Restore the previous number, or create a new topic."}};
   return kRules;
 }
 
 std::span<const CelRule> AutoscalingRules() {
   static const CelRule kRules[] = {
       {"has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)",
-       "set targetBytesPerSecondPerPartition, targetLagSeconds, or both: without a target nothing grows"}};
+       "Autoscaling needs a target. Set targetBytesPerSecondPerPartition, targetLagSeconds, or both."}};
   return kRules;
 }
 
@@ -186,7 +186,7 @@ void DescribeStatus(FieldVisitor& v, TopicStatus& s) {
                   "defaults would delete records sooner."},
           s.kept_config);
   v.Integer32({.name = "partitions", .doc = "The number of partitions."}, s.partitions);
-  v.Integer32({.name = "replicas", .doc = "The number of replicas that every partition has at least."},
+  v.Integer32({.name = "replicas", .doc = "The lowest number of replicas that any partition has."},
               s.replicas);
   v.Integer64({.name = "bytes", .doc = "The size of all replicas on disk, in bytes."}, s.bytes);
   v.Number({.name = "bytesInPerSecond", .doc = "The bytes per second that producers write."},
@@ -216,7 +216,7 @@ void Describe(FieldVisitor& visitor, TopicStatus& status) {
 std::span<const CelRule> TopicRules() {
   static const CelRule kRules[] = {
       {"has(self.spec.topicName) || size(self.metadata.name) <= 249",
-       "a topic's name has at most 249 characters: choose a shorter name or set spec.topicName"}};
+       "A topic's name must have at most 249 characters. Choose a shorter name, or set spec.topicName."}};
   return kRules;
 }
 

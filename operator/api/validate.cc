@@ -126,7 +126,7 @@ void ValidateLabels(const std::string& path, const StringPairs& labels, Faults& 
 void ValidateAutoscaling(const ClusterAutoscaling& autoscaling, Faults& faults) {
   if (autoscaling.min_brokers > autoscaling.max_brokers) {
     faults.Tell("spec.autoscaling.minBrokers",
-                fmt::format("must be at most maxBrokers, {}", autoscaling.max_brokers));
+                fmt::format("must be at most maxBrokers, which is {}", autoscaling.max_brokers));
   }
   if (!autoscaling.target_bytes_per_second && !autoscaling.target_cpu_percent &&
       !autoscaling.target_disk_percent) {
@@ -139,7 +139,7 @@ void ValidateAutoscaling(const TopicSpec& spec, Faults& faults) {
   const TopicAutoscaling& autoscaling = *spec.autoscaling;
   if (autoscaling.max_partitions < spec.MinPartitions()) {
     faults.Tell("spec.autoscaling.maxPartitions",
-                fmt::format("must be at least spec.partitions, {}", spec.MinPartitions()));
+                fmt::format("must be at least spec.partitions, which is {}", spec.MinPartitions()));
   }
   if (!autoscaling.target_bytes_per_second && !autoscaling.target_lag_seconds) {
     faults.Tell("spec.autoscaling", "must have targetBytesPerSecondPerPartition or targetLagSeconds");
@@ -222,23 +222,24 @@ void Validate(std::string_view name, const TopicSpec& spec, std::vector<Fault>& 
                 "addresses of any Kafka cluster");
   }
   if (spec.bootstrap_servers && !PortsInRange(*spec.bootstrap_servers)) {
-    faults.Tell("spec.bootstrapServers", "has a port that isn't from 1 to 65535");
+    faults.Tell("spec.bootstrapServers", "has a port that is not between 1 and 65535");
   }
   if (spec.autoscaling) ValidateAutoscaling(spec, faults);
   if (!spec.topic_name) {
     if (name.size() > kMaxTopicNameBytes) {
-      faults.Tell("metadata.name", fmt::format("must have at most {} characters, as the topic is called so: "
-                                               "choose a shorter name or set spec.topicName",
-                                               kMaxTopicNameBytes));
+      faults.Tell("metadata.name",
+                  fmt::format("must have at most {} characters, because it becomes the name of the Kafka "
+                              "topic. Choose a shorter name, or set spec.topicName",
+                              kMaxTopicNameBytes));
     }
     return;
   }
   if (*spec.topic_name == "." || *spec.topic_name == "..") {
-    faults.Tell("spec.topicName", "can't be . or ..: choose another one");
+    faults.Tell("spec.topicName", "must not be '.' or '..'. Choose another name");
   }
   if (spec.topic_name->starts_with("__")) {
     faults.Tell("spec.topicName",
-                "can't begin with __, which is for the brokers' own topics: choose another one");
+                "must not begin with __, which is reserved for Kafka's internal topics. Choose another name");
   }
 }
 

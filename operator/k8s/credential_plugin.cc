@@ -33,12 +33,13 @@ Status AskPlugin(const CredentialPlugin& plugin, const PluginHost& host, ServerA
       plugin.api_version != "client.authentication.k8s.io/v1beta1") {
     return MakeStatus(
         StatusCode::kInvalidArgument,
-        "{} speaks \"{}\", which kubectl doesn't know any more either: write the kubeconfig anew", program,
-        plugin.api_version);
+        "the credential plugin {} uses the unsupported API version \"{}\". Regenerate the kubeconfig",
+        program, plugin.api_version);
   }
   if (plugin.interactive_mode == "Always" && !host.terminal) {
-    return MakeStatus(StatusCode::kInvalidArgument, "{} has to ask you, and standard input is no terminal",
-                      program);
+    return MakeStatus(
+        StatusCode::kInvalidArgument,
+        "the credential plugin {} needs interactive input, but standard input is not a terminal", program);
   }
   env::ProgramQuestion question = plugin.question;
   question.may_ask = host.terminal && plugin.interactive_mode != "Never";
@@ -50,13 +51,15 @@ Status AskPlugin(const CredentialPlugin& plugin, const PluginHost& host, ServerA
   DOHLE_RETURN_IF_ERROR(printed.status());
   const StatusOr<Json> answer = ParseJson(*printed);
   if (!answer.ok() || FindString(*answer, "kind") != "ExecCredential") {
-    return MakeStatus(StatusCode::kInvalidArgument, "{} gives no ExecCredential", program);
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "the credential plugin {} did not return an ExecCredential", program);
   }
   std::string token = FindString(*answer, "status.token");
   std::string certificate = FindString(*answer, "status.clientCertificateData");
   std::string key = FindString(*answer, "status.clientKeyData");
   if (certificate.empty() != key.empty() || (token.empty() && certificate.empty())) {
-    return MakeStatus(StatusCode::kInvalidArgument, "{} gives neither a token nor a certificate with its key",
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "the credential plugin {} returned neither a token nor a certificate with its key",
                       program);
   }
   access->token = std::move(token);

@@ -23,7 +23,8 @@ StatusOr<ServerAccess> InClusterAccess(env::FileSystem& files, const std::string
                                        const std::string& port) {
   if (host.empty() || port.empty()) {
     return MakeStatus(StatusCode::kFailedPrecondition,
-                      "not in a pod: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT aren't set");
+                      "cannot use the in-cluster configuration, because KUBERNETES_SERVICE_HOST or "
+                      "KUBERNETES_SERVICE_PORT is not set");
   }
   ServerAccess access;
   // cpprestsdk does not accept IPv6 literals. The Service's name works instead, because the server's
@@ -71,7 +72,8 @@ StatusOr<std::string> TokenSource::Token() {
   if (!file_) return token_;
   const StatusOr<std::string> content = file_->Read();
   if (content.ok()) return Stripped(*content);
-  return MakeStatus(StatusCode::kUnauthenticated, "no bearer token: {}", Message(content.status()));
+  return MakeStatus(StatusCode::kUnauthenticated, "cannot read the bearer token: {}",
+                    Message(content.status()));
 }
 
 void TokenSource::Refused() {

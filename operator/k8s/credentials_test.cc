@@ -32,7 +32,8 @@ TEST_F(CredentialsTest, ReadsAServiceAccount) {
   ASSERT_TRUE(access.ok()) << access.status();
   EXPECT_EQ(access->server, "https://10.0.0.1:443");
   EXPECT_EQ(access->ca, "PEM");
-  EXPECT_EQ(access->ca_file, env::JoinPath(kFolder, "ca.crt")) << "it is followed from there";
+  EXPECT_EQ(access->ca_file, env::JoinPath(kFolder, "ca.crt"))
+      << "The path is needed to reload the certificate.";
   EXPECT_EQ(access->ns, "kafka");
   EXPECT_FALSE(access->skip_verification);
   access = InClusterAccess(files_, "fd00::1", "443");
@@ -66,10 +67,10 @@ TEST_F(CredentialsTest, FollowsATokenThatRotates) {
   EXPECT_EQ(*tokens.Token(), "second");
   Write("token", "third\n");
   tokens.Refused();
-  EXPECT_EQ(*tokens.Token(), "third") << "at once, once the old one is refused";
+  EXPECT_EQ(*tokens.Token(), "third") << "A rejected token is reloaded immediately.";
   ASSERT_TRUE(files_.Remove(access.token_file).ok());
   world_.RunFor(absl::Seconds(61));
-  EXPECT_EQ(*tokens.Token(), "third") << "better an old one than none";
+  EXPECT_EQ(*tokens.Token(), "third") << "The old token is kept if no new one can be read.";
 }
 
 TEST_F(CredentialsTest, ReturnsStaticToken) {

@@ -117,7 +117,7 @@ TEST_F(EventRecorderTest, AggregatesRepeatedEventsIntoSeries) {
   EXPECT_EQ(server_.seen[1].name, server_.seen[0].name);
   EXPECT_EQ(server_.seen[1].body["series"]["count"], 2);
   EXPECT_EQ(server_.seen[2].verb, "create");
-  EXPECT_EQ(server_.seen[3].body["series"]["count"], 7) << "five at once are one update";
+  EXPECT_EQ(server_.seen[3].body["series"]["count"], 7) << "Five repetitions are written in one update.";
   // After the series window has passed, a repetition creates a new Event.
   After(absl::Minutes(11));
   Record("same");
@@ -157,7 +157,7 @@ TEST_F(EventRecorderTest, RetriesWithTheSameNameAndGivesUp) {
   server_.answers = {MakeStatus(StatusCode::kPermissionDenied, "the namespace is being deleted")};
   Record("c");
   After(absl::Seconds(10));
-  EXPECT_EQ(server_.seen.size(), 6u) << "no use in trying again";
+  EXPECT_EQ(server_.seen.size(), 6u) << "A permanent error is not retried.";
   EXPECT_EQ(recorder_->counts().dropped, 2);
 }
 
@@ -203,7 +203,8 @@ TEST_F(EventRecorderTest, RespectsApiLimits) {
   Record(note, std::string(199, 'a') + "-" + std::string(50, 'b'));
   After(absl::Seconds(1));
   ASSERT_EQ(server_.seen.size(), 1u);
-  EXPECT_EQ(server_.seen[0].body["note"], std::string(1023, 'x')) << "no half characters";
+  EXPECT_EQ(server_.seen[0].body["note"], std::string(1023, 'x'))
+      << "Truncation must not split a UTF-8 character.";
   EXPECT_EQ(server_.seen[0].name.substr(0, 200), std::string(199, 'a') + ".");
   EXPECT_LE(server_.seen[0].name.size(), 253u);
   recorder_->Record({"v1", "Node", {"", "node-1"}, ""}, EventType::kNormal, "Seen", "Look", "n");

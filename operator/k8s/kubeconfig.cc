@@ -48,9 +48,9 @@ class Reader {
   }
 
   static StatusOr<YAML::Node> Context(const YAML::Node& root, const std::string& wanted) {
-    if (!root.IsMap()) return Refuse("it isn't a kubeconfig");
+    if (!root.IsMap()) return Refuse("the file is not a kubeconfig");
     const std::string context = wanted.empty() ? Text(root["current-context"]) : wanted;
-    if (context.empty()) return Refuse("it has no current-context, and none was asked for");
+    if (context.empty()) return Refuse("the file has no current-context, and no context was specified");
     return Named(root, "contexts", "context", context);
   }
 
@@ -64,7 +64,7 @@ class Reader {
         return found && found.IsMap() ? found : YAML::Node(YAML::NodeType::Map);
       }
     }
-    return Refuse("it has no {} \"{}\"", kind, name);
+    return Refuse("the file has no {} \"{}\"", kind, name);
   }
 
   std::string Resolve(const std::string& path) const {
@@ -76,7 +76,7 @@ class Reader {
   StatusOr<std::string> Pem(const YAML::Node& node, const std::string& key) {
     if (const std::string data = Text(node[key + "-data"]); !data.empty()) {
       std::string decoded;
-      if (!absl::Base64Unescape(data, &decoded)) return Refuse("{}-data isn't base64", key);
+      if (!absl::Base64Unescape(data, &decoded)) return Refuse("{}-data is not valid base64", key);
       return decoded;
     }
     const std::string path = Text(node[key]);
@@ -95,7 +95,8 @@ class Reader {
     }
     DOHLE_ASSIGN_OR_RETURN(access->ca, Pem(cluster, "certificate-authority"));
     if (access->skip_verification && !access->ca.empty()) {
-      return Refuse("a certificate-authority together with insecure-skip-tls-verify makes no sense");
+      return Refuse(
+          "certificate-authority and insecure-skip-tls-verify cannot both be set. Remove one of them");
     }
     return OkStatus();
   }
@@ -105,7 +106,7 @@ class Reader {
     for (const char* unsupported : {"exec", "auth-provider", "username", "as"}) {
       if (user[unsupported] && !(runs_plugins && std::string_view(unsupported) == "exec")) {
         return Refuse(
-            "the user \"{}\" has \"{}\", which isn't supported: use a token or a client certificate", name,
+            "the user \"{}\" has \"{}\", which is not supported. Use a token or a client certificate", name,
             unsupported);
       }
     }
@@ -127,7 +128,7 @@ class Reader {
   StatusOr<CredentialPlugin> ReadPlugin(const YAML::Node& exec) const {
     CredentialPlugin plugin;
     const std::string command = Text(exec["command"]);
-    if (command.empty()) return Refuse("exec has no command");
+    if (command.empty()) return Refuse("the user's exec section has no command");
     plugin.question.argv = {command.find('/') == std::string::npos ? command : Resolve(command)};
     const YAML::Node arguments = exec["args"];
     if (arguments && arguments.IsSequence()) {

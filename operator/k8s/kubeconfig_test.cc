@@ -88,20 +88,20 @@ TEST_F(KubeconfigTest, ReadsAnotherContext) {
 TEST_F(KubeconfigTest, SaysWhatIsWrong) {
   EXPECT_EQ(ReadKubeconfig(files_, "/none").status().code(), StatusCode::kNotFound);
   EXPECT_THAT(std::string(Message(Read("").status())),
-              HasSubstr("/home/me/.kube/config: it isn't a kubeconfig"));
+              HasSubstr("/home/me/.kube/config: the file is not a kubeconfig"));
   EXPECT_THAT(std::string(Message(Read("{a: [").status())), HasSubstr("/home/me/.kube/config: "));
   EXPECT_THAT(std::string(Message(Read("{}").status())), HasSubstr("current-context"));
   EXPECT_THAT(std::string(Message(Read(kTwoContexts, "x").status())), HasSubstr("no context \"x\""));
   EXPECT_THAT(Refusal("cluster: c1", "cluster: c9"), HasSubstr("no cluster \"c9\""));
   EXPECT_THAT(Refusal("user: u1", "user: u9"), HasSubstr("no user \"u9\""));
   EXPECT_THAT(Refusal("https://10", "10"), HasSubstr("must be an https:// URL"));
-  EXPECT_THAT(Refusal("UEVN", "'!'"), HasSubstr("certificate-authority-data isn't base64"));
+  EXPECT_THAT(Refusal("UEVN", "'!'"), HasSubstr("certificate-authority-data is not valid base64"));
   EXPECT_THAT(Refusal(", client-key: /keys/me.key", ""), HasSubstr("a client-certificate and a client-key"));
   EXPECT_THAT(Refusal("certs/me.crt", "certs/none.crt"), HasSubstr("/home/me/.kube/certs/none.crt"));
   EXPECT_THAT(Refusal("client-certificate: certs/me.crt", "exec: {command: aws}"),
-              HasSubstr("has \"exec\", which isn't supported"));
+              HasSubstr("has \"exec\", which is not supported"));
   EXPECT_THAT(Refusal("tls-server-name: kube", "insecure-skip-tls-verify: true"),
-              HasSubstr("makes no sense"));
+              HasSubstr("cannot both be set"));
   EXPECT_THAT(Refusal("tls-server-name: kube", "insecure-skip-tls-verify: perhaps"),
               HasSubstr("bad conversion"));
 }
@@ -181,7 +181,8 @@ TEST_F(PluginTest, ProvidesCertificateAndMayPromptUser) {
   EXPECT_EQ(access->client_certificate, "CERT");
   EXPECT_EQ(access->client_key, "KEY");
   ASSERT_EQ(asked_.size(), 1U);
-  EXPECT_EQ(asked_[0].argv[0], "/home/me/.kube/bin/me") << "a path is relative to the file";
+  EXPECT_EQ(asked_[0].argv[0], "/home/me/.kube/bin/me")
+      << "A relative path starts at the kubeconfig's directory.";
   EXPECT_TRUE(asked_[0].may_ask);
   ASSERT_TRUE(Ask(With("IfAvailable", "Never"), Credential(status), true).ok());
   EXPECT_FALSE(asked_[1].may_ask);
@@ -202,11 +203,12 @@ TEST_F(PluginTest, SaysWhatIsWrong) {
               HasSubstr("/home/me/.kube/config: cannot run aws\nInstall it."));
   EXPECT_THAT(refusal(kWithPlugin, MakeStatus(StatusCode::kInvalidArgument, "aws has failed")),
               HasSubstr("config: aws has failed"));
-  EXPECT_THAT(refusal(kWithPlugin, "Unable to locate credentials"), HasSubstr("aws gives no ExecCredential"));
+  EXPECT_THAT(refusal(kWithPlugin, "Unable to locate credentials"),
+              HasSubstr("aws did not return an ExecCredential"));
   EXPECT_THAT(refusal(kWithPlugin, Credential("{}")), HasSubstr("neither a token nor a certificate"));
-  EXPECT_THAT(refusal(With("v1beta1", "v1alpha1"), ""), HasSubstr("write the kubeconfig anew"));
-  EXPECT_THAT(refusal(With("IfAvailable", "Always"), ""), HasSubstr("is no terminal"));
-  EXPECT_THAT(refusal(With("command: aws", "x: y"), ""), HasSubstr("exec has no command"));
+  EXPECT_THAT(refusal(With("v1beta1", "v1alpha1"), ""), HasSubstr("Regenerate the kubeconfig"));
+  EXPECT_THAT(refusal(With("IfAvailable", "Always"), ""), HasSubstr("is not a terminal"));
+  EXPECT_THAT(refusal(With("command: aws", "x: y"), ""), HasSubstr("exec section has no command"));
 }
 
 // KubeconfigNamespace() serves commands that delegate to kubectl, which runs the plugin itself.
@@ -214,7 +216,7 @@ TEST_F(PluginTest, IsNotRunToReadNamespace) {
   ASSERT_TRUE(files_.WriteWhole(kPath, kWithPlugin).ok());
   EXPECT_EQ(KubeconfigNamespace(files_, kPath).value_or("none"), "kafka");
   EXPECT_THAT(std::string(Message(KubeconfigNamespace(files_, kPath, "x").status())),
-              HasSubstr("config: it has no context \"x\""));
+              HasSubstr("config: the file has no context \"x\""));
   EXPECT_FALSE(ReadKubeconfig(files_, kPath).ok());
 }
 

@@ -9,7 +9,7 @@ namespace dohle::k8s {
 namespace {
 
 Status WrongType(const char* field) {
-  return MakeStatus(StatusCode::kInvalidArgument, "spec.{} of the Lease isn't what it should be", field);
+  return MakeStatus(StatusCode::kInvalidArgument, "spec.{} of the Lease is invalid", field);
 }
 
 const Json* Field(const Json& spec, const char* field) {
@@ -52,7 +52,7 @@ StatusOr<Lease> ReadLease(const Json& object) {
   const Json* spec = Field(object, "spec");
   if (spec == nullptr) return lease;
   if (!spec->is_object())
-    return MakeStatus(StatusCode::kInvalidArgument, "spec of the Lease isn't an object");
+    return MakeStatus(StatusCode::kInvalidArgument, "the spec of the Lease is not an object");
   if (const Json* holder = Field(*spec, "holderIdentity")) {
     if (!holder->is_string()) return WrongType("holderIdentity");
     lease.holder = holder->get<std::string>();

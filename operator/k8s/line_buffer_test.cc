@@ -46,7 +46,7 @@ TEST(LineBufferTest, BoundsALine) {
   buffer.Append("0");
   EXPECT_TRUE(buffer.too_long());
   buffer.Append("\n01");
-  EXPECT_FALSE(buffer.too_long()) << "what is whole is taken";
+  EXPECT_FALSE(buffer.too_long()) << "The limit does not apply to a complete line.";
   EXPECT_EQ(buffer.TakeLine(), "01234567890");
   EXPECT_EQ(buffer.buffered(), 2u);
 }

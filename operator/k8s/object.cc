@@ -14,7 +14,7 @@ constexpr int kMaxNesting = 64;
 constexpr size_t kMaxMessageBytes = 300;
 
 Status WrongType(std::string_view field, std::string_view wanted) {
-  return MakeStatus(StatusCode::kInvalidArgument, "metadata.{} isn't {}", field, wanted);
+  return MakeStatus(StatusCode::kInvalidArgument, "metadata.{} is not {}", field, wanted);
 }
 
 // Returns the value of `key`, or null if it is missing or is JSON null. Kubernetes writes null for some unset
@@ -148,7 +148,7 @@ bool ObjectMeta::ControlledBy(std::string_view owner_uid) const {
 StatusOr<ObjectMeta> ReadMeta(const Json& object) {
   const Json* meta = Find(object, "metadata");
   if (meta == nullptr || !meta->is_object()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "an object of Kubernetes without metadata");
+    return MakeStatus(StatusCode::kInvalidArgument, "the Kubernetes object has no metadata");
   }
   ObjectMeta out;
   DOHLE_RETURN_IF_ERROR(ReadString(*meta, "name", &out.name.name));
@@ -212,7 +212,7 @@ StatusOr<int64_t> ParseTime(std::string_view text) {
   std::string error;
   if (!LooksLikeTime(text) ||
       !absl::ParseTime(absl::RFC3339_full, {text.data(), text.size()}, &time, &error)) {
-    return MakeStatus(StatusCode::kInvalidArgument, "\"{}\" isn't a time as RFC 3339 writes it",
+    return MakeStatus(StatusCode::kInvalidArgument, "\"{}\" is not an RFC 3339 timestamp",
                       text.substr(0, kMaxMessageBytes));
   }
   return absl::ToUnixMillis(time);
@@ -228,7 +228,8 @@ Json NewObject(const Resource& resource, const ObjectName& name) {
 
 StatusOr<Json> ParseJson(std::string_view text) {
   if (NestsTooDeep(text)) {
-    return MakeStatus(StatusCode::kInvalidArgument, "JSON nested deeper than {} levels", kMaxNesting);
+    return MakeStatus(StatusCode::kInvalidArgument, "the JSON text is nested deeper than {} levels",
+                      kMaxNesting);
   }
   try {
     return Json::parse(text);

@@ -54,8 +54,8 @@ TEST(ReadMetaTest, TreatsNullAsUnset) {
 
 TEST(ReadMetaTest, RejectsWrongTypesAndNamesTheField) {
   const std::pair<const char*, const char*> cases[] = {
-      {R"([])", "without metadata"},
-      {R"({"metadata": 1})", "without metadata"},
+      {R"([])", "has no metadata"},
+      {R"({"metadata": 1})", "has no metadata"},
       {R"({"metadata": {}})", "metadata.name"},
       {R"({"metadata": {"name": ""}})", "metadata.name"},
       {R"({"metadata": {"name": 5}})", "metadata.name"},

@@ -76,7 +76,8 @@ struct RestClient::Parts {
     trusted = *now;
     for (HttpChannel* channel : {calls.get(), watches.get()}) {
       const Status status = channel->Trust(trusted);
-      if (!status.ok()) log::Warning("operator", "the cluster's new authority: {}", Message(status));
+      if (!status.ok())
+        log::Warning("operator", "Cannot load the API server's new CA certificate: {}", Message(status));
     }
   }
 
@@ -132,7 +133,7 @@ class RestClient::Call : public HttpObserver {
 
  private:
   void Refuse() {
-    OnEnd(MakeStatus(StatusCode::kUnavailable, "the answer has more than {} bytes", max_bytes_));
+    OnEnd(MakeStatus(StatusCode::kUnavailable, "the response has more than {} bytes", max_bytes_));
   }
 
   const std::shared_ptr<Parts> parts_;
@@ -149,7 +150,8 @@ StatusOr<Json> Understood(const HttpHead& head, std::string body) {
   StatusOr<Json> json = ParseJson(body);
   if (head.code >= 200 && head.code < 300) {
     if (json.ok()) return json;
-    return MakeStatus(StatusCode::kUnavailable, "a broken answer: {}", Message(json.status()));
+    return MakeStatus(StatusCode::kUnavailable, "the API server sent an invalid response: {}",
+                      Message(json.status()));
   }
   Status status = StatusFromAnswer(head.code, json.ok() ? *json : Json());
   if (!head.retry_after || RetryAfter(status)) return status;
@@ -165,7 +167,7 @@ StatusOr<std::string> PathOf(const Resource& resource, const Json& object, Subre
 StatusOr<ListPage> PageOf(const Resource& resource, Json answer) {
   const Json* items = Find(answer, "items");
   if (items == nullptr || (!items->is_array() && !items->is_null())) {
-    return MakeStatus(StatusCode::kUnavailable, "a broken answer: a list without items");
+    return MakeStatus(StatusCode::kUnavailable, "the API server sent a list without items");
   }
   ListPage page;
   page.resource_version = FindString(answer, "metadata.resourceVersion");
@@ -174,7 +176,7 @@ StatusOr<ListPage> PageOf(const Resource& resource, Json answer) {
   page.items = std::move(answer["items"].get_ref<Json::array_t&>());
   for (Json& item : page.items) {
     if (!item.is_object())
-      return MakeStatus(StatusCode::kUnavailable, "a broken answer: a list of no objects");
+      return MakeStatus(StatusCode::kUnavailable, "the API server sent a list item that is not an object");
     // The server omits these fields from the items in lists of built-in kinds.
     item["apiVersion"] = resource.ApiVersion();
     item["kind"] = resource.kind;
@@ -228,7 +230,7 @@ env::Task<StatusOr<Json>> RestClient::Perform(std::shared_ptr<Parts> parts, Requ
   const std::shared_ptr<Call::Done> done = call->done();
   std::optional<StatusOr<Call::Answer>> answer = co_await done->WaitFor(parts->options.request_timeout);
   if (!answer) {
-    co_return MakeStatus(StatusCode::kDeadlineExceeded, "{}: no answer within {}", what,
+    co_return MakeStatus(StatusCode::kDeadlineExceeded, "{}: the API server did not respond within {}", what,
                          absl::FormatDuration(parts->options.request_timeout));
   }
   DOHLE_CO_RETURN_IF_ERROR(parts->Looked(answer->status()));
@@ -269,7 +271,8 @@ env::Task<StatusOr<std::unique_ptr<Watch>>> RestClient::OpenWatch(std::shared_pt
   const std::shared_ptr<env::OneShot<Status>> opened = stream->opened();
   const std::optional<Status> status = co_await opened->WaitFor(parts->options.request_timeout);
   if (!status) {
-    co_return MakeStatus(StatusCode::kDeadlineExceeded, "watching {}: no answer within {}", resource.plural,
+    co_return MakeStatus(StatusCode::kDeadlineExceeded,
+                         "cannot watch {}: the API server did not respond within {}", resource.plural,
                          absl::FormatDuration(parts->options.request_timeout));
   }
   DOHLE_CO_RETURN_IF_ERROR(parts->Looked(*status));

@@ -135,7 +135,7 @@ Status CurrentFailure(const std::string& what) {
         e.error_code().value() == ETIMEDOUT ? StatusCode::kDeadlineExceeded : StatusCode::kUnavailable;
     return MakeStatus(code, "{}: {}", what, e.what());
   } catch (const pplx::task_canceled&) {
-    return MakeStatus(StatusCode::kUnavailable, "{}: broken off", what);
+    return MakeStatus(StatusCode::kUnavailable, "{}: the request was cancelled", what);
   } catch (const std::exception& e) {
     return MakeStatus(StatusCode::kUnavailable, "{}: {}", what, e.what());
   }
@@ -283,8 +283,8 @@ void StartThreads() {
 }
 
 Status Useless(const ServerAccess& access, std::string_view why) {
-  return MakeStatus(StatusCode::kInvalidArgument, "what is said of the API server {} is of no use: {}",
-                    access.server, why);
+  return MakeStatus(StatusCode::kInvalidArgument,
+                    "the connection settings for the API server {} are invalid: {}", access.server, why);
 }
 
 }  // namespace

@@ -94,7 +94,7 @@ env::Task<void> Writes(RestClientFixture* t) {
   EXPECT_EQ(options["gracePeriodSeconds"], 5);
   EXPECT_EQ(options["propagationPolicy"], "Background");
   // A connection returns to the pool shortly after its response, so not every request can reuse it.
-  EXPECT_LT(t->server->connections(), 6) << "one after the other, they share connections";
+  EXPECT_LT(t->server->connections(), 6) << "Sequential requests reuse connections.";
 }
 TEST_F(RestClientTest, SendsCorrectWriteRequests) { Run(Writes(this)); }
 
@@ -260,7 +260,7 @@ env::Task<void> Restart(RestClientFixture* t) {
   EXPECT_TRUE(created.ok()) << created.status();
   if (!created.ok()) co_return;
   EXPECT_EQ(t->server->seen().size(), 1u);
-  EXPECT_EQ(Json::parse(t->server->seen()[0].body, nullptr, false), object) << "sent from its beginning";
+  EXPECT_EQ(Json::parse(t->server->seen()[0].body, nullptr, false), object) << "The whole body must be sent.";
 }
 TEST_F(RestClientTest, FindsAServerThatWasRestarted) { Run(Restart(this)); }
 
@@ -287,7 +287,7 @@ env::Task<void> InParallel(RestClientFixture* t) {
     t->server->Answer(Whole(200, "{}"));
     EXPECT_TRUE((co_await GetP(client.get())).ok());
   }
-  EXPECT_LE(t->server->connections(), connections + 1) << "they were kept";
+  EXPECT_LE(t->server->connections(), connections + 1) << "The connections must be reused.";
 }
 TEST_F(RestClientTest, SendsInParallelAndReusesConnections) { Run(InParallel(this)); }
 

@@ -115,11 +115,11 @@ TEST_F(RestClientTlsTest, VerifiesTheServer) {
   access.ca = Pem("ca.crt");
   EXPECT_EQ(Seen(access), "nobody");
   access.ca = Pem("other.crt") + Pem("ca.crt");
-  EXPECT_EQ(Seen(access), "nobody") << "one of several authorities";
+  EXPECT_EQ(Seen(access), "nobody") << "Any CA in the bundle is trusted.";
   access.ca = Pem("other.crt");
-  EXPECT_THAT(Seen(access), HasSubstr("SSL handshake")) << "another authority";
+  EXPECT_THAT(Seen(access), HasSubstr("SSL handshake")) << "Another CA signed the certificate.";
   access.ca = "";
-  EXPECT_THAT(Seen(access), HasSubstr("SSL handshake")) << "the machine doesn't know this authority";
+  EXPECT_THAT(Seen(access), HasSubstr("SSL handshake")) << "The system does not trust this CA.";
   access.skip_verification = true;
   EXPECT_EQ(Seen(access), "nobody");
 }
@@ -144,7 +144,7 @@ size_t ResidentBytes() {
 // Each handshake uses a new client, as if the connection to the API server had been lost. Set
 // DOHLE_TLS_HANDSHAKES=2000 for a precise measurement.
 TEST_F(RestClientTlsTest, HandshakesKeepLittleMemory) {
-  if (kSanitized) GTEST_SKIP() << "the sanitizer's own memory grows";
+  if (kSanitized) GTEST_SKIP() << "The sanitizer's allocations would distort the measurement.";
   const TlsServer server(folder_, "server", "");
   ServerAccess access;
   access.server = server.url("127.0.0.1");
@@ -178,7 +178,8 @@ env::Task<void> RotateAuthority(env::Env* env, ServerAccess access, std::string 
   EXPECT_TRUE(env->file_system.WriteWhole(access.ca_file, third).ok());
   const ObjectName broken{"", "broken"};
   const StatusOr<Json> failed = co_await (*client)->Get(kNodes, broken);
-  EXPECT_EQ(failed.status().code(), StatusCode::kUnavailable) << "so the file is looked at";
+  EXPECT_EQ(failed.status().code(), StatusCode::kUnavailable)
+      << "This error makes the client reload the CA file.";
   const StatusOr<Json> seen_again = co_await (*client)->Get(kNodes, name);
   EXPECT_TRUE(seen_again.ok()) << seen_again.status();
   const StatusOr<WatchEvent> event = co_await (*watch)->Next(absl::Seconds(30));
@@ -204,7 +205,7 @@ TEST_F(RestClientTlsTest, VerifiesTheServersName) {
   ServerAccess access;
   access.server = server.url("127.0.0.1");
   access.ca = Pem("ca.crt");
-  EXPECT_THAT(Seen(access), HasSubstr("SSL handshake")) << "it is for another name";
+  EXPECT_THAT(Seen(access), HasSubstr("SSL handshake")) << "The certificate is for another host name.";
   access.tls_server_name = "elsewhere.example";
   EXPECT_EQ(Seen(access), "nobody");
   access.tls_server_name = "other.example";
@@ -216,7 +217,7 @@ TEST_F(RestClientTlsTest, PresentsItsCertificate) {
   ServerAccess access;
   access.server = server.url("127.0.0.1");
   access.ca = Pem("ca.crt");
-  EXPECT_THAT(Seen(access), HasSubstr("UNAVAILABLE")) << "the server wants one";
+  EXPECT_THAT(Seen(access), HasSubstr("UNAVAILABLE")) << "The server requires a client certificate.";
   access.client_certificate = Pem("me.crt");
   access.client_key = Pem("me.key");
   EXPECT_EQ(Seen(access), "me");

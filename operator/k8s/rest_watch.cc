@@ -21,7 +21,9 @@ std::optional<WatchEvent::Type> TypeOf(std::string_view text) {
   return std::nullopt;
 }
 
-Status Broken(std::string_view why) { return MakeStatus(StatusCode::kUnavailable, "the watch sent {}", why); }
+Status Broken(std::string_view why) {
+  return MakeStatus(StatusCode::kUnavailable, "the watch received {}", why);
+}
 
 }  // namespace
 
@@ -47,7 +49,7 @@ void WatchStream::OnHead(const HttpHead& head) {
 void WatchStream::OnBytes(std::string bytes, absl::AnyInvocable<void()> taken) {
   lines_.Append(bytes);
   taken_ = std::move(taken);
-  if (lines_.too_long()) return End(Broken("a line longer than an object may be"));
+  if (lines_.too_long()) return End(Broken("a line that exceeds the size limit for an object"));
   ReadOn();
   Wake();
 }
@@ -82,14 +84,15 @@ void WatchStream::Wake() {
 
 StatusOr<WatchEvent> WatchStream::Decode(const std::string& line) {
   StatusOr<Json> parsed = ParseJson(line);
-  if (!parsed.ok()) return Broken(fmt::format("what isn't JSON: {}", Message(parsed.status())));
+  if (!parsed.ok()) return Broken(fmt::format("invalid JSON: {}", Message(parsed.status())));
   const Json* object = Find(*parsed, "object");
   if (object == nullptr || !object->is_object()) return Broken("an event without an object");
   const std::string type = FindString(*parsed, "type");
   if (type == "ERROR") {
     const Status status = StatusFromAnswer(0, *object);
     if (status.code() == StatusCode::kOutOfRange) return status;
-    return MakeStatus(StatusCode::kUnavailable, "the server broke the watch off: {}", Message(status));
+    return MakeStatus(StatusCode::kUnavailable, "the server ended the watch with an error: {}",
+                      Message(status));
   }
   const std::optional<WatchEvent::Type> known = TypeOf(type);
   if (!known) return Broken(fmt::format("an event of the unknown type \"{}\"", type.substr(0, 100)));
@@ -113,7 +116,8 @@ env::Task<StatusOr<WatchEvent>> WatchStream::Next(std::shared_ptr<WatchStream> s
     stream->waiter_ = waiter;
     const std::optional<bool> woken = co_await waiter->WaitFor(patience);
     if (!woken) {
-      co_return MakeStatus(StatusCode::kDeadlineExceeded, "no event for {}", absl::FormatDuration(patience));
+      co_return MakeStatus(StatusCode::kDeadlineExceeded, "the watch received no event for {}",
+                           absl::FormatDuration(patience));
     }
   }
   co_return stream->end_;

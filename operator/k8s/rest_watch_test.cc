@@ -74,7 +74,8 @@ env::Task<void> AcrossChunks(RestClientFixture* t) {
     }
   }
   for (int i = 0; i < 2; ++i) {
-    EXPECT_EQ((co_await (*watch)->Next(kLong)).status().code(), StatusCode::kUnavailable) << "it ended";
+    EXPECT_EQ((co_await (*watch)->Next(kLong)).status().code(), StatusCode::kUnavailable)
+        << "The watch has ended.";
   }
 }
 TEST_F(RestWatchTest, ReadsEventsAcrossChunks) { Run(AcrossChunks(this)); }
@@ -119,7 +120,8 @@ env::Task<void> Broken(RestClientFixture* t) {
   t->server->Answer(Script{Step{ChunkedHead() + Chunk(Event("ADDED", "a") + "{\"ty"), nullptr, true}});
   auto watch = co_await Open(client.get());
   EXPECT_EQ(co_await NextName(watch->get()), "a");
-  EXPECT_EQ((co_await (*watch)->Next(kLong)).status().code(), StatusCode::kUnavailable) << "cut off";
+  EXPECT_EQ((co_await (*watch)->Next(kLong)).status().code(), StatusCode::kUnavailable)
+      << "The response was truncated.";
 }
 TEST_F(RestWatchTest, EndsOnMalformedStream) { Run(Broken(this)); }
 
@@ -135,7 +137,7 @@ env::Task<void> Silent(RestClientFixture* t) {
               StatusCode::kDeadlineExceeded);
   }
   gate->Set(true);
-  EXPECT_EQ(co_await NextName(watch->get()), "b") << "it still stood";
+  EXPECT_EQ(co_await NextName(watch->get()), "b") << "The watch must still be open.";
 }
 TEST_F(RestWatchTest, StaysOpenWhileIdle) { Run(Silent(this)); }
 

@@ -67,7 +67,7 @@ Status StatusFromAnswer(int http_code, const Json& body) {
     http_code = static_cast<int>(std::clamp<int64_t>(FindInt(body, "code", 0), 0, 999));
   if (http_code >= 200 && http_code < 300) return OkStatus();
   if (!is_status) {
-    return MakeStatus(CodeOf(http_code, ""), "the API server answered with HTTP code {}", http_code);
+    return MakeStatus(CodeOf(http_code, ""), "the API server responded with HTTP code {}", http_code);
   }
   const std::string reason = FindString(body, "reason");
   StatusCode code = CodeOf(http_code, reason);

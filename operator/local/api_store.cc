@@ -142,7 +142,7 @@ Json ApiStore::Target::Applied() const {
 StatusOr<ApiStore::Target> ApiStore::Locate(const Resource& resource, const ObjectName& name) const {
   const Kind* kind = FindKind(resource);
   if (kind == nullptr) {
-    return MakeStatus(StatusCode::kNotFound, "this server knows no {} of {}", resource.plural,
+    return MakeStatus(StatusCode::kNotFound, "local mode does not support {} of {}", resource.plural,
                       resource.ApiVersion());
   }
   Target target{kind, name, store_->Find(*kind, name), {}};
@@ -176,9 +176,9 @@ Status ApiStore::RunRules(const Kind& kind, Json& object, const Json* before) co
   }
   const size_t bytes = k8s::WriteJson(object).size();
   if (bytes > k8s::kMaxObjectBytes) {
-    return MakeStatus(StatusCode::kInvalidArgument, "{} \"{}\" has {} bytes; an object has at most {}",
-                      kind.resource.kind, k8s::FindString(object, "metadata.name"), bytes,
-                      k8s::kMaxObjectBytes);
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "{} \"{}\" has {} bytes, which exceeds the limit of {} bytes", kind.resource.kind,
+                      k8s::FindString(object, "metadata.name"), bytes, k8s::kMaxObjectBytes);
   }
   return OkStatus();
 }
@@ -245,9 +245,10 @@ StatusOr<Json> ApiStore::ApplyNow(const Resource& resource, const Json& object,
                                   const k8s::ApplyOptions& options) {
   DOHLE_ASSIGN_OR_RETURN(const Target target, LocateNamed(resource, object));
   if (options.field_manager.empty())
-    return MakeStatus(StatusCode::kInvalidArgument, "fieldManager: Required value: apply needs one");
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "fieldManager: Required value: an apply request needs a field manager");
   if (options.subresource == Subresource::kScale)
-    return MakeStatus(StatusCode::kInvalidArgument, "the scale subresource is changed by a patch");
+    return MakeStatus(StatusCode::kInvalidArgument, "the scale subresource can only be changed with a patch");
   const bool of_status = options.subresource == Subresource::kStatus;
   if (target.record == nullptr && of_status) return NotFound(resource, target.name);
   const Json live = target.record == nullptr ? k8s::NewObject(resource, target.name) : *target.object;
@@ -287,8 +288,8 @@ StatusOr<Json> ApiStore::PatchNow(const Resource& resource, const ObjectName& na
   if (subresource == Subresource::kScale) {
     const Json* replicas = k8s::Find(patch, "spec.replicas");
     if (target.kind->scale_field.empty() || replicas == nullptr || !replicas->is_number_integer())
-      return MakeStatus(StatusCode::kInvalidArgument, "spec.replicas: Required value: {} can't be scaled so",
-                        resource.plural);
+      return MakeStatus(StatusCode::kInvalidArgument,
+                        "spec.replicas: Required value: cannot scale {} with this patch", resource.plural);
     after["spec"][std::string(target.kind->scale_field)] = *replicas;
     return UpdateNow(target, std::move(after), Subresource::kNone, target.Applied());
   }
@@ -296,7 +297,8 @@ StatusOr<Json> ApiStore::PatchNow(const Resource& resource, const ObjectName& na
   const bool is_object = after.is_object() && after.contains("metadata") && after["metadata"].is_object();
   if (!is_object || k8s::FindString(after, "metadata.name") != name.name ||
       k8s::FindString(after, "metadata.namespace") != name.ns)
-    return MakeStatus(StatusCode::kInvalidArgument, "metadata: the patch changes the object's name");
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "metadata: a patch must not change the object's name or namespace");
   DOHLE_RETURN_IF_ERROR(CheckMetadata(*target.kind, after));
   return UpdateNow(target, std::move(after), subresource, target.Applied());
 }
@@ -322,7 +324,7 @@ env::Task<StatusOr<k8s::ListPage>> ApiStore::List(Resource resource, k8s::ListOp
     const size_t slash = token.find('/');
     if (space == std::string::npos || slash == std::string::npos || slash < space)
       co_return MakeStatus(StatusCode::kInvalidArgument,
-                           "continue: Invalid value: not a token of this server");
+                           "continue: Invalid value: the token was not issued by this server");
     page.resource_version = token.substr(0, space);
     next =
         objects.upper_bound(ObjectName{token.substr(space + 1, slash - space - 1), token.substr(slash + 1)});

@@ -68,7 +68,7 @@ Status OnlyIfWorthRepeating(const Status& status, const Kind& kind, const Object
   if (absl::IsResourceExhausted(status) || absl::IsPermissionDenied(status) || absl::IsDataLoss(status))
     return status;
   if (!status.ok()) {
-    log::Warning("store", "cannot delete {} {}, which nobody owns: {}", kind.resource.kind,
+    log::Warning("store", "Garbage collection cannot delete {} {}: {}", kind.resource.kind,
                  k8s::ToString(name), Message(status));
   }
   return OkStatus();
@@ -147,8 +147,7 @@ void ApiStore::CollectGarbage() {
     const Status collected = Collect(next, uid);
     const bool refused = !collected.ok();
     if (!std::exchange(disk_refuses_, refused) && refused)
-      log::Warning("store", "what nobody owns any more stays until it can be deleted: {}",
-                   Message(collected));
+      log::Warning("store", "Garbage collection failed and will be retried: {}", Message(collected));
     if (refused) {
       executor_.RunAfter(kCollectAgainAfter, [this, alive = alive_] {
         if (*alive) CollectGarbage();

@@ -370,7 +370,8 @@ StatusOr<Json> CelProgram::EvaluateToJson(const Json& self, const Json* old_self
 StatusOr<bool> CelProgram::Evaluate(const Json& self, const Json* old_self) const {
   DOHLE_ASSIGN_OR_RETURN(const Value value, Evaluation(self, old_self).Run(*root_));
   if (!value.json().is_boolean())
-    return MakeStatus(StatusCode::kInvalidArgument, "evaluation error: the rule comes to no boolean");
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "evaluation error: the result of the rule is not a boolean");
   return value.json().get<bool>();
 }
 

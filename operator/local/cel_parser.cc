@@ -22,7 +22,7 @@ struct Token {
 };
 
 Status Malformed(size_t at, std::string_view why) {
-  return MakeStatus(StatusCode::kInvalidArgument, "CEL, character {}: {}", at + 1, why);
+  return MakeStatus(StatusCode::kInvalidArgument, "invalid CEL expression at character {}: {}", at + 1, why);
 }
 
 class Lexer {
@@ -95,12 +95,12 @@ class Lexer {
         static constexpr std::string_view kMeanings = "\\'\"`?\n\r\t\a\b\f\v";
         const size_t which = kEscapes.find(text_[at_]);
         if (which == std::string_view::npos)
-          return Malformed(at_, fmt::format("\\{} is no escape that is known here", text_[at_]));
+          return Malformed(at_, fmt::format("\\{} is not a supported escape sequence", text_[at_]));
         c = kMeanings[which];
       }
       token.text += c;
     }
-    return Malformed(token.at, "the string has no end");
+    return Malformed(token.at, "the string is not terminated");
   }
 
   const std::string_view text_;
@@ -136,7 +136,7 @@ class Parser {
  private:
   const Token& Now() const { return tokens_[at_]; }
   Status Unexpected() const {
-    return Malformed(Now().at, Now().kind == Token::Kind::kEnd ? "it ends too early"
+    return Malformed(Now().at, Now().kind == Token::Kind::kEnd ? "the expression is incomplete"
                                                                : "'" + Now().text + "' is unexpected");
   }
   bool IsSign(std::string_view sign) const { return Now().kind == Token::Kind::kSign && Now().text == sign; }
@@ -158,7 +158,7 @@ class Parser {
       ~Depth() { --depth; }
       int& depth;
     } depth(depth_);
-    if (depth_ > kMaxCelDepth) return Malformed(Now().at, "nested too deeply");
+    if (depth_ > kMaxCelDepth) return Malformed(Now().at, "the expression is nested too deeply");
     DOHLE_ASSIGN_OR_RETURN(CelNode condition, Level(0));
     if (!Take("?")) return condition;
     DOHLE_ASSIGN_OR_RETURN(CelNode yes, Expression());
@@ -319,7 +319,7 @@ class Parser {
       return Literal(integer);
     double real = 0;
     if (!hex && absl::SimpleAtod({text.data(), text.size()}, &real)) return Literal(real);
-    return Malformed(token.at, token.text + " is no number");
+    return Malformed(token.at, token.text + " is not a valid number");
   }
 
   const std::vector<Token> tokens_;
@@ -333,7 +333,7 @@ class Parser {
 StatusOr<CelNode> ParseCel(std::string_view text, bool* uses_old_self) {
   *uses_old_self = false;
   if (text.size() > kMaxCelBytes)
-    return MakeStatus(StatusCode::kInvalidArgument, "CEL: an expression has at most {} characters",
+    return MakeStatus(StatusCode::kInvalidArgument, "a CEL expression must have at most {} characters",
                       kMaxCelBytes);
   DOHLE_ASSIGN_OR_RETURN(std::vector<Token> tokens, Lexer(text).Tokens());
   return Parser(std::move(tokens), uses_old_self).Parse();

@@ -103,7 +103,7 @@ env::Task<void> ClaimDirectories::Bind(ObjectName name, std::shared_ptr<const Js
   // If the claim has changed or was deleted, the watch reports that next.
   if (status.ok() || status.code() == StatusCode::kAborted || status.code() == StatusCode::kNotFound)
     co_return;
-  log::Error("pods", "cannot bind the claim {}: {}", k8s::ToString(name), Message(status));
+  log::Error("pods", "Cannot bind the claim {}: {}", k8s::ToString(name), Message(status));
   const bool stopped = co_await stop_.SleepFor(kRetryDelay);
   if (stopped) co_return;
   const auto now = follower_.objects().find(name);
@@ -123,7 +123,7 @@ env::Task<void> ClaimDirectories::RemoveDirectory(ObjectName name) {
   env::FileSystem& files = env_.file_system;
   absl::AnyInvocable<Status()> remove = [&files, directory] { return files.RemoveRecursively(directory); };
   const Status removed = co_await env::RunBlocking<Status>(env_.blocking_pool, std::move(remove));
-  if (!removed.ok()) log::Warning("pods", "cannot remove {}: {}", directory, Message(removed));
+  if (!removed.ok()) log::Warning("pods", "Cannot remove the directory {}: {}", directory, Message(removed));
 }
 
 env::Task<void> ClaimDirectories::Release(ObjectName name, std::string uid) {

@@ -63,7 +63,7 @@ env::Task<bool> ContainerLife::RunOnce() {
   spec.output_file = settings_.plan.log_file;
   StatusOr<std::unique_ptr<env::Process>> process = launcher_.Launch(executor_, spec);
   if (!process.ok()) {
-    log::Error("pods", "{} does not start: {}", settings_.label, Message(process.status()));
+    log::Error("pods", "Cannot start container {}: {}", settings_.label, Message(process.status()));
     SetWaiting("RunContainerError", std::string(Message(process.status())));
     co_return false;
   }
@@ -101,9 +101,9 @@ env::Task<void> ContainerLife::Run() {
     const absl::Duration delay = back_off_.Ended(env_.clock.Now() - begin);
     const std::string next = delay == absl::ZeroDuration() ? "now" : "in " + absl::FormatDuration(delay);
     if (ran) {
-      log::Warning("pods", "{} ended with {}, it is started again {}; its output is in {}", settings_.label,
-                   env::ToString(last_exit_), next, settings_.plan.log_file);
-      SetWaiting("CrashLoopBackOff", fmt::format("it ended with {}", env::ToString(last_exit_)));
+      log::Warning("pods", "Container {} ended with {} and will be restarted {}. Its output is in {}.",
+                   settings_.label, env::ToString(last_exit_), next, settings_.plan.log_file);
+      SetWaiting("CrashLoopBackOff", fmt::format("The container ended with {}.", env::ToString(last_exit_)));
     }
     on_change_();
     const bool stopped = co_await stop_.SleepFor(delay);
@@ -133,7 +133,8 @@ env::Task<void> ContainerLife::Terminate(std::shared_ptr<ContainerLife> self, st
   }
   const bool stopped = co_await run->ended.SleepFor(left());
   if (stopped) co_return;
-  log::Warning("pods", "{} did not end in time, it is killed", self->settings_.label);
+  log::Warning("pods", "Killing container {}, because it did not stop within its grace period.",
+               self->settings_.label);
   run->process->Signal(env::ProcessSignal::kKill);
 }
 
@@ -183,7 +184,8 @@ env::Task<void> ContainerLife::ProbeLoop(std::shared_ptr<ContainerLife> self, st
       if (probed.ok()) interval = plan.period;
       const std::optional<bool> result = counter.Report(probed.ok());
       if (result == false && kind != ProbeKind::kReadiness)
-        log::Warning("pods", "{} is not well: {}", self->settings_.label, Message(probed));
+        log::Warning("pods", "A health probe of container {} failed: {}", self->settings_.label,
+                     Message(probed));
       if (result && !self->Judge(run, kind, *result)) co_return;
     }
     const bool ended = co_await run->ended.SleepFor(interval);

@@ -37,7 +37,7 @@ TEST_F(CrdAdmissionTest, EmptyClusterGetsDefaults) {
   EXPECT_EQ(k8s::FindString(cluster, "spec.balance.mode"), "Auto");
   const Json before = cluster;
   EXPECT_EQ(Refusal(clusters_, cluster, &before), "");
-  EXPECT_EQ(cluster, before) << "what is complete stays as it is";
+  EXPECT_EQ(cluster, before) << "Defaulting must not change a complete object.";
 }
 
 TEST_F(CrdAdmissionTest, EnforcesClusterRules) {
@@ -87,10 +87,10 @@ TEST_F(CrdAdmissionTest, EnforcesTopicRules) {
   ASSERT_EQ(Refusal(topics_, topic), "");
   const Json before = topic;
   const std::pair<const char*, const char*> changes[] = {
-      {R"({"spec": {"partitions": 2}})", "spec.partitions: Invalid value: 2: partitions can't become fewer"},
-      {R"({"spec": {"cluster": "other"}})", "cluster can't be changed"},
-      {R"({"spec": {"topicName": "x"}})", "topicName can't be changed"},
-      {R"({"spec": {"cluster": null}})", "set either cluster"},
+      {R"({"spec": {"partitions": 2}})", "spec.partitions: Invalid value: 2: partitions cannot be decreased"},
+      {R"({"spec": {"cluster": "other"}})", "cluster cannot be changed"},
+      {R"({"spec": {"topicName": "x"}})", "topicName cannot be changed"},
+      {R"({"spec": {"cluster": null}})", "Set either cluster"},
       {R"({"spec": {"partitions": 0}})",
        "spec.partitions: Invalid value: 0: should be greater than or equal to"},
   };
@@ -119,7 +119,7 @@ TEST_F(CrdAdmissionTest, AutoscalingIsAbsentUnlessConfigured) {
   few["spec"]["partitions"] = 7;
   EXPECT_THAT(Refusal(topics_, few), HasSubstr("autoscaling.maxPartitions is less than partitions"));
   Json aimless = Object(k8s::kTopics, "t", R"({"cluster": "c", "autoscaling": {"maxPartitions": 6}})");
-  EXPECT_THAT(Refusal(topics_, aimless), HasSubstr("without a target nothing grows"));
+  EXPECT_THAT(Refusal(topics_, aimless), HasSubstr("Autoscaling needs a target"));
 }
 
 }  // namespace

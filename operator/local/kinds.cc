@@ -82,8 +82,8 @@ Status CheckPairs(const Json& object, std::string_view field, bool values_are_la
   for (const auto& [key, value] : pairs->items()) {
     if (!IsKey(key)) {
       return MakeStatus(StatusCode::kInvalidArgument,
-                        "{}: Invalid value: \"{}\": a key is letters, digits, '-', '_' and '.', at most 63, "
-                        "optionally after a DNS name and '/'",
+                        "{}: Invalid value: \"{}\": a key must consist of at most 63 letters, digits, '-', "
+                        "'_' and '.', optionally preceded by a DNS name and '/'",
                         path, key);
     }
     if (!value.is_string())
@@ -92,8 +92,8 @@ Status CheckPairs(const Json& object, std::string_view field, bool values_are_la
     bytes += key.size() + text.size();
     if (values_are_labels && !text.empty() && !IsQualified(text)) {
       return MakeStatus(StatusCode::kInvalidArgument,
-                        "{}.{}: Invalid value: \"{}\": a label's value is letters, digits, '-', '_' and '.', "
-                        "at most 63, and begins and ends with a letter or digit",
+                        "{}.{}: Invalid value: \"{}\": a label's value must consist of at most 63 letters, "
+                        "digits, '-', '_' and '.', and must begin and end with a letter or digit",
                         path, key, text);
     }
   }
@@ -127,10 +127,11 @@ Status CheckMetadata(const Kind& kind, const Json& object) {
   if (name.empty()) return MakeStatus(StatusCode::kInvalidArgument, "metadata.name: Required value");
   const bool label = kind.resource == k8s::kServices || kind.resource == k8s::kNamespaces;
   if (label ? !IsLabel(name) : !IsSubdomain(name)) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "metadata.name: Invalid value: \"{}\": a name is lower case letters, digits{} and '-', "
-                      "begins and ends with a letter or digit, and has at most {} characters",
-                      name, label ? "" : ", '.'", label ? kMaxLabel : kMaxSubdomain);
+    return MakeStatus(
+        StatusCode::kInvalidArgument,
+        "metadata.name: Invalid value: \"{}\": a name must consist of lower case letters, digits{} and '-', "
+        "begin and end with a letter or digit, and have at most {} characters",
+        name, label ? "" : ", '.'", label ? kMaxLabel : kMaxSubdomain);
   }
   if (kind.resource.namespaced ? !IsLabel(ns) : !ns.empty()) {
     return MakeStatus(StatusCode::kInvalidArgument, "metadata.namespace: Invalid value: \"{}\": {}", ns,

@@ -84,7 +84,9 @@ bool ManifestDirectory::Scan() {
   for (const env::DirectoryEntry& entry : *entries) {
     if (entry.is_directory || !IsManifestName(entry.name)) continue;
     if (seen.size() == kMaxManifestFiles) {
-      directory_fault_ = fmt::format("more than {} files: put several resources into one", kMaxManifestFiles);
+      directory_fault_ =
+          fmt::format("The directory has more than {} manifest files. Combine several resources in one file.",
+                      kMaxManifestFiles);
       break;
     }
     // A dangling link has no signature, and ReadFile reports it.
@@ -161,15 +163,16 @@ void ManifestDirectory::AddItem(const std::string& name, YamlDocument document, 
   };
   for (const YamlFault& warning : document.warnings)
     file.faults.push_back({name, warning.line, warning.field, warning.sentence});
-  if (!value.is_object()) return fault("", "an object is expected, with apiVersion, kind, metadata and spec");
+  if (!value.is_object())
+    return fault("", "The document must be a mapping with apiVersion, kind, metadata and spec.");
   const std::string api_version = k8s::FindString(value, "apiVersion");
   const std::string kind_name = k8s::FindString(value, "kind");
   if (api_version.empty()) return fault("apiVersion", "Required value");
   if (kind_name.empty()) return fault("kind", "Required value");
   const Kind* kind = FindKind(api_version, kind_name);
   if (kind == nullptr) {
-    return fault("kind", fmt::format("no kind {} in {} is known here; there are Cluster and Topic in "
-                                     "dohle.dev/v1alpha1, and core kinds in v1",
+    return fault("kind", fmt::format("Local mode does not support the kind {} in {}. It supports Cluster and "
+                                     "Topic in dohle.dev/v1alpha1, and core kinds in v1.",
                                      kind_name, api_version));
   }
   if (k8s::FindString(value, "metadata.name").empty()) return fault("metadata.name", "Required value");
@@ -199,15 +202,17 @@ void ManifestDirectory::FindDuplicates() {
   for (auto& [name, file] : files_) {
     for (Item& item : file.items) {
       const auto [place, first] = places.try_emplace(item.key, &name, item.line);
-      const bool was_duplicate = !item.faults.empty() && item.faults.front().sentence.starts_with("is in ");
+      const bool was_duplicate =
+          !item.faults.empty() && item.faults.front().sentence.starts_with("Duplicate of ");
       if (first) {
         if (!was_duplicate) continue;
         item.faults.clear();
         item.settled = false;
       } else {
         const auto& [file_name, line] = place->second;
-        item.faults = {{name, item.name_line, "metadata.name",
-                        fmt::format("is in {}:{} already: keep one of the two", *file_name, line)}};
+        item.faults = {
+            {name, item.name_line, "metadata.name",
+             fmt::format("Duplicate of the resource at {}:{}. Remove one of the two.", *file_name, line)}};
         item.settled = true;
       }
     }
@@ -228,7 +233,7 @@ env::Task<void> ManifestDirectory::ApplyItem(const std::string& name, Item& item
   if (deleting) co_return;
   if (applied.ok()) {
     item.lines.clear();
-    log::Info("manifests", "applied {} {}", item.key.first->resource.kind, k8s::ToString(item.key.second));
+    log::Info("manifests", "Applied {} {}.", item.key.first->resource.kind, k8s::ToString(item.key.second));
     co_return;
   }
   for (const FieldFault& fault : FaultsOf(applied.status()))

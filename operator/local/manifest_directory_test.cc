@@ -71,7 +71,7 @@ class ManifestDirectoryTest : public StoreTest {
 
 TEST_F(ManifestDirectoryTest, TheStoreFollowsTheDirectory) {
   Synchronise();
-  EXPECT_NE(told_, "") << "there is no directory";
+  EXPECT_NE(told_, "") << "The missing directory must be reported.";
   Write("a.yaml", Topic("a", 1) + "---\n" + Topic("b", 2));
   Write("note.txt", "x: [");
   Synchronise();
@@ -203,7 +203,7 @@ TEST_F(ManifestDirectoryTest, RecreatesResourceThatIsRestoredDuringDeletion) {
   store().AddRule(k8s::kTopics, [](Json& object, const Json* before) {
     const int64_t partitions = before == nullptr ? 0 : k8s::FindInt(*before, "spec.partitions", 0);
     if (k8s::FindInt(object, "spec.partitions", 0) >= partitions) return OkStatus();
-    return StatusOf({{"spec.partitions", "Invalid value: can't become fewer"}});
+    return StatusOf({{"spec.partitions", "Invalid value: cannot be decreased"}});
   });
   const auto set_finalizers = [this](const char* name, const Json& finalizers) {
     const Json patch = {{"metadata", {{"finalizers", finalizers}}}};
@@ -215,10 +215,10 @@ TEST_F(ManifestDirectoryTest, RecreatesResourceThatIsRestoredDuringDeletion) {
   Remove("a.yaml");
   for (const char* name : {"a", "b"}) RequestDeletion(name);
   Synchronise();
-  EXPECT_EQ(Topics(), "a=2 b=2 ") << "on their way out";
+  EXPECT_EQ(Topics(), "a=2 b=2 ") << "Both Topics are still being deleted.";
   Write("a.yaml", Topic("a", 3) + "---\n" + Topic("b", 1));
   for (int i = 0; i < 3; ++i) Synchronise();
-  EXPECT_EQ(told_, "") << "fewer partitions are wrong only for the old one";
+  EXPECT_EQ(told_, "") << "The lower partition count is invalid only for the old Topic.";
   for (const char* name : {"a", "b"}) ASSERT_TRUE(set_finalizers(name, nullptr).ok());
   EXPECT_EQ(Topics(), "");
   Synchronise();
@@ -248,11 +248,11 @@ TEST_F(ManifestDirectoryTest, ReportsErrorsWithFileLineAndField) {
   EXPECT_EQ(Topics(), "b=2 ");
   const std::string expected[] = {
       "a.yaml:6: spec.partitions: Invalid value: 0: should be greater than or equal to 1\n",
-      "a.yaml:16: not YAML: ",
+      "a.yaml:16: invalid YAML: ",
       "a.yaml:17: apiVersion: Required value\n",
-      "a.yaml:20: kind: no kind Thing in v1 is known here",
-      "a.yaml:25: metadata.name: Invalid value: \"Big\": a name is lower case",
-      "b.yaml:5: metadata.name: is in a.yaml:8 already: keep one of the two\n"};
+      "a.yaml:20: kind: Local mode does not support the kind Thing in v1",
+      "a.yaml:25: metadata.name: Invalid value: \"Big\": a name must consist of lower case",
+      "b.yaml:5: metadata.name: Duplicate of the resource at a.yaml:8. Remove one of the two.\n"};
   for (const std::string& line : expected) EXPECT_NE(told_.find(line), std::string::npos) << line << told_;
   Write("a.yaml", Topic("a", 1));
   Synchronise();
@@ -287,7 +287,9 @@ TEST_F(ManifestDirectoryTest, ExceedingFileLimitDeletesNothing) {
   Write("a.yaml", Topic("a", 1));
   for (int i = 0; i < 3; ++i) Synchronise();
   EXPECT_EQ(Topics(), "a=1 last=1 ");
-  EXPECT_EQ(told_, "/manifests:1: more than 1000 files: put several resources into one\n");
+  EXPECT_EQ(told_,
+            "/manifests:1: The directory has more than 1000 manifest files. Combine several resources in one "
+            "file.\n");
 }
 
 TEST_F(ManifestDirectoryTest, AFileThatIsMissingAtTheStartDeletesNothing) {

@@ -77,7 +77,7 @@ env::Task<void> ObjectFollower::Run() {
       if (status.code() == StatusCode::kOutOfRange) break;
     }
     if (stop_.stopped() || status.code() == StatusCode::kOutOfRange) continue;
-    log::Warning("local", "cannot follow {}: {}", resource_.plural, Message(status));
+    log::Warning("local", "Cannot watch {}: {}", resource_.plural, Message(status));
     co_await stop_.SleepFor(kRetryDelay);
   }
 }

@@ -70,9 +70,9 @@ StatusOr<Json> ParseLine(std::string_view line) {
       line.size() > kChecksumCharacters && line[kChecksumCharacters] == ' ' &&
       std::from_chars(line.data(), line.data() + kChecksumCharacters, checksum, 16).ptr ==
           line.data() + kChecksumCharacters;
-  if (!has_checksum) return MakeStatus(StatusCode::kDataLoss, "it has no checksum");
+  if (!has_checksum) return MakeStatus(StatusCode::kDataLoss, "the checksum is missing");
   line.remove_prefix(kChecksumCharacters + 1);
-  if (Crc32c(line) != checksum) return MakeStatus(StatusCode::kDataLoss, "its checksum is wrong");
+  if (Crc32c(line) != checksum) return MakeStatus(StatusCode::kDataLoss, "the checksum does not match");
   return k8s::ParseJson(line);
 }
 
@@ -86,8 +86,8 @@ StatusOr<std::unique_ptr<ObjectLog>> ObjectLog::Open(env::FileSystem& file_syste
   DOHLE_ASSIGN_OR_RETURN(log->file_, file_system.Open(log->path_, env::OpenMode::kCreate));
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, log->file_->Size());
   if (size > kMaxLogBytes) {
-    return MakeStatus(StatusCode::kOutOfRange, "{} has {} bytes; at most {} are taken", log->path_, size,
-                      kMaxLogBytes);
+    return MakeStatus(StatusCode::kOutOfRange, "{} has {} bytes, which exceeds the limit of {} bytes",
+                      log->path_, size, kMaxLogBytes);
   }
   LineReader lines(*log->file_);
   for (int64_t number = 1;; ++number) {
@@ -98,8 +98,10 @@ StatusOr<std::unique_ptr<ObjectLog>> ObjectLog::Open(env::FileSystem& file_syste
     StatusOr<Json> record = ParseLine(line);
     DOHLE_ASSIGN_OR_RETURN(const bool last, lines.AtEnd());
     if (!whole || (!record.ok() && last)) {
-      log::Warning("store", "{}: line {} was cut off when the program ended; that change is lost", log->path_,
-                   number);
+      log::Warning("store",
+                   "The log {} ends with the incomplete line {}, because the operator stopped while writing "
+                   "it. That change is lost.",
+                   log->path_, number);
       break;
     }
     const size_t length = line.size() + 1;
@@ -109,7 +111,7 @@ StatusOr<std::unique_ptr<ObjectLog>> ObjectLog::Open(env::FileSystem& file_syste
     }
     if (!record.ok()) {
       return MakeStatus(StatusCode::kDataLoss,
-                        "{}: line {} is damaged: {}; remove the line to go on without that change",
+                        "{}: line {} is damaged: {}. Remove the line to continue without that change",
                         log->path_, number, Message(record.status()));
     }
     log->bytes_ += length;

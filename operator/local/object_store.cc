@@ -91,12 +91,13 @@ Status ObjectStore::Replay(const Json& record) {
   const auto kind =
       std::find_if(kinds.begin(), kinds.end(), [&](const Kind& k) { return k.resource.kind == kind_name; });
   if (kind == kinds.end())
-    return MakeStatus(StatusCode::kDataLoss, "it has an object of the unknown kind {}", kind_name);
+    return MakeStatus(StatusCode::kDataLoss, "the record contains an object of the unknown kind {}",
+                      kind_name);
   if (const Json* put = k8s::Find(record, "put")) {
     DOHLE_ASSIGN_OR_RETURN(const k8s::ObjectMeta meta, k8s::ReadMeta(*put));
     uint64_t version = 0;
     if (!absl::SimpleAtoi(meta.resource_version, &version))
-      return MakeStatus(StatusCode::kDataLoss, "{} has no version", k8s::ToString(meta.name));
+      return MakeStatus(StatusCode::kDataLoss, "{} has no valid resourceVersion", k8s::ToString(meta.name));
     version_ = std::max(version_, version);
     const Json* applied = k8s::Find(record, "applied");
     Json fields_of = applied != nullptr && applied->is_object() ? *applied : Json::object();
@@ -159,7 +160,7 @@ void ObjectStore::RewriteLogIfLong() {
     }
   });
   // The old log remains in use, and the next change retries the rewrite.
-  if (!rewritten.ok()) log::Warning("store", "cannot shorten the log: {}", Message(rewritten));
+  if (!rewritten.ok()) log::Warning("store", "Cannot compact the object log: {}", Message(rewritten));
 }
 
 void ObjectStore::Remember(Change change) {
@@ -177,8 +178,8 @@ void ObjectStore::Remember(Change change) {
 Status ObjectStore::Put(const Kind& kind, const ObjectName& name, Json object, Json applied) {
   const Record* before = Find(kind, name);
   if (before == nullptr && count_ >= kMaxObjects) {
-    return MakeStatus(StatusCode::kResourceExhausted,
-                      "the store has {} objects, which is as many as it takes", count_);
+    return MakeStatus(StatusCode::kResourceExhausted, "the store has reached its limit of {} objects",
+                      count_);
   }
   Change change{version_ + 1, &kind, name, before == nullptr ? nullptr : before->text, nullptr, false};
   object["metadata"]["resourceVersion"] = std::to_string(change.version);

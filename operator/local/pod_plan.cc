@@ -77,7 +77,7 @@ class Planner {
     const Json& containers = ArrayAt(pod_, "spec.containers");
     if (containers.empty()) return Fault("spec.containers", "Required value");
     if (!ArrayAt(pod_, "spec.initContainers").empty())
-      return Fault("spec.initContainers", "not supported without Kubernetes");
+      return Fault("spec.initContainers", "not supported in local mode");
     plan_.directories.push_back(directory_);
     plan_.directories.push_back(env::JoinPath(around_.data_directory, "logs"));
     for (size_t i = 0; i < containers.size(); ++i)
@@ -92,13 +92,12 @@ class Planner {
     std::string directory = env::JoinPath(env::JoinPath(directory_, "volumes"), name);
     if (const std::string claim = k8s::FindString(volume, "persistentVolumeClaim.claimName");
         !claim.empty()) {
-      if (!IsSafeName(claim)) return Fault(path + ".persistentVolumeClaim.claimName", "not a name");
+      if (!IsSafeName(claim)) return Fault(path + ".persistentVolumeClaim.claimName", "must be a valid name");
       directory = ClaimDirectory(around_.data_directory, {name_.ns, claim});
     } else if (k8s::Find(volume, "configMap") != nullptr) {
       DOHLE_RETURN_IF_ERROR(PlanConfigMap(volume, directory, path + ".configMap"));
     } else if (k8s::Find(volume, "emptyDir") == nullptr) {
-      return Fault(path,
-                   "only persistentVolumeClaim, configMap and emptyDir are supported without Kubernetes");
+      return Fault(path, "only persistentVolumeClaim, configMap and emptyDir are supported in local mode");
     }
     plan_.directories.push_back(directory);
     volumes_.emplace_back(name, directory);
@@ -110,7 +109,7 @@ class Planner {
     const Json* map = around_.config_map(name);
     if (map == nullptr) {
       if (k8s::FindBool(volume, "configMap.optional", false)) return OkStatus();
-      return MakeStatus(StatusCode::kNotFound, "{}: there is no ConfigMap {}", path, name);
+      return MakeStatus(StatusCode::kNotFound, "{}: the ConfigMap {} does not exist", path, name);
     }
     const Json* data = k8s::Find(*map, "data");
     if (data == nullptr || !data->is_object()) return OkStatus();
@@ -124,7 +123,8 @@ class Planner {
         if (item == items.end()) continue;
         file = k8s::FindString(*item, "path", key);
       }
-      if (!IsSafeName(file) || !value.is_string()) return Fault(path, "the key " + key + " can't be a file");
+      if (!IsSafeName(file) || !value.is_string())
+        return Fault(path, "the key " + key + " cannot be written as a file");
       plan_.files.emplace_back(env::JoinPath(directory, file), value.get<std::string>());
     }
     return OkStatus();
@@ -141,16 +141,16 @@ class Planner {
     DOHLE_ASSIGN_OR_RETURN(const Pairs environment, EnvironmentOf(container, path));
     const Json& command = ArrayAt(container, "command");
     if (command.empty() || !command[0].is_string())
-      return Fault(path + ".command", "Required value: without Kubernetes images aren't known");
+      return Fault(path + ".command", "Required value: local mode cannot read the command from an image");
     for (const char* field : {"command", "args"}) {
       for (const Json& part : ArrayAt(container, field)) {
-        if (!part.is_string()) return Fault(path + "." + field, "must be strings");
+        if (!part.is_string()) return Fault(path + "." + field, "must contain only strings");
         plan.argv.push_back(
             ReplaceNames(ReplaceMounts(ExpandVariables(part.get<std::string>(), environment), mounts)));
       }
     }
     const std::string program = plan.argv[0].substr(plan.argv[0].rfind('/') + 1);
-    if (!IsSafeName(program)) return Fault(path + ".command", "names no program");
+    if (!IsSafeName(program)) return Fault(path + ".command", "must name a program");
     plan.argv[0] = env::JoinPath(around_.program_directory, program);
     plan.environment.emplace_back("PATH", "/usr/local/bin:/usr/bin:/bin");
     for (const auto& [name, value] : environment)
@@ -201,7 +201,7 @@ class Planner {
       const auto volume = std::find_if(volumes_.begin(), volumes_.end(),
                                        [&](const auto& candidate) { return candidate.first == name; });
       const std::string field = fmt::format("{}.volumeMounts[{}]", path, i);
-      if (volume == volumes_.end()) return Fault(field + ".name", "there is no such volume in the pod");
+      if (volume == volumes_.end()) return Fault(field + ".name", "must name a volume of the Pod");
       while (mount_path.size() > 1 && mount_path.ends_with('/')) mount_path.pop_back();
       if (!mount_path.starts_with('/') || mount_path == "/")
         return Fault(field + ".mountPath", "must be an absolute path below /");
@@ -222,12 +222,13 @@ class Planner {
     for (size_t i = 0; i < list.size(); ++i) {
       const std::string name = k8s::FindString(list[i], "name");
       const std::string field = fmt::format("{}.env[{}]", path, i);
-      if (name.empty() || name.find('=') != std::string::npos) return Fault(field + ".name", "not a name");
+      if (name.empty() || name.find('=') != std::string::npos)
+        return Fault(field + ".name", "must be a valid name");
       std::string value = ExpandVariables(k8s::FindString(list[i], "value"), environment);
       if (k8s::Find(list[i], "valueFrom") != nullptr) {
         const std::string reference = k8s::FindString(list[i], "valueFrom.fieldRef.fieldPath");
         if (!FieldOf(reference, value))
-          return Fault(field + ".valueFrom", "not supported without Kubernetes: " + reference);
+          return Fault(field + ".valueFrom", "local mode does not support this source: " + reference);
       }
       environment.emplace_back(name, std::move(value));
     }
@@ -267,7 +268,8 @@ class Planner {
           port = k8s::Find(candidate, "containerPort");
       }
     }
-    if (port == nullptr || !port->is_number_integer()) return Fault(path, "names no port of the container");
+    if (port == nullptr || !port->is_number_integer())
+      return Fault(path, "must name a port of the container");
     const auto number = port->get<int64_t>();
     if (number < 1 || number > 65535) return Fault(path, "must be between 1 and 65535");
     return static_cast<uint16_t>(number);
@@ -278,7 +280,7 @@ class Planner {
     const Json* http = k8s::Find(probe, "httpGet");
     const Json* tcp = k8s::Find(probe, "tcpSocket");
     if (http == nullptr && tcp == nullptr)
-      return Fault(path, "only httpGet and tcpSocket are supported without Kubernetes");
+      return Fault(path, "only httpGet and tcpSocket are supported in local mode");
     const Json& action = http != nullptr ? *http : *tcp;
     plan.http = http != nullptr;
     DOHLE_ASSIGN_OR_RETURN(plan.port, PortOf(k8s::Find(action, "port"), container, path));

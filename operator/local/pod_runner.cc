@@ -105,12 +105,13 @@ env::Task<void> PodRunner::RegisterNode() {
                      {{{"type", "Ready"},
                        {"status", "True"},
                        {"reason", "LocalMode"},
-                       {"message", "this machine"},
+                       {"message", "The Node represents the local machine."},
                        {"lastTransitionTime", k8s::FormatTime(now_ms)}}}}};
   const k8s::ApplyOptions by_kubelet = ByKubelet();
   const StatusOr<Json> told = co_await client_.Apply(k8s::kNodes, node, by_kubelet);
   if (!made.ok() || !told.ok())
-    log::Warning("pods", "cannot register the node: {}", Message(made.ok() ? told.status() : made.status()));
+    log::Warning("pods", "Cannot register the local Node: {}",
+                 Message(made.ok() ? told.status() : made.status()));
 }
 
 void PodRunner::StopPod(Pod& pod, absl::Duration grace) {
@@ -176,7 +177,8 @@ env::Task<void> PodRunner::RunPod(std::shared_ptr<Pod> pod) {
     const StatusOr<Json> bound =
         co_await client_.MergePatch(k8s::kPods, pod->name, patch, k8s::Subresource::kNone);
     if (!bound.ok())
-      log::Warning("pods", "cannot bind {}: {}", k8s::ToString(pod->name), Message(bound.status()));
+      log::Warning("pods", "Cannot bind Pod {} to the local Node: {}", k8s::ToString(pod->name),
+                   Message(bound.status()));
   }
   MarkChanged(pod);
   if (co_await Prepare(pod)) {
@@ -200,7 +202,7 @@ env::Task<void> PodRunner::Remove(std::shared_ptr<Pod> pod) {
     const bool gone =
         deleted.ok() || deleted.code() == StatusCode::kNotFound || deleted.code() == StatusCode::kAborted;
     if (gone) break;
-    log::Warning("pods", "cannot remove {}: {}", k8s::ToString(pod->name), Message(deleted));
+    log::Warning("pods", "Cannot delete Pod {}: {}", k8s::ToString(pod->name), Message(deleted));
     const bool stopped = co_await stop_.SleepFor(kRetryDelay);
     if (stopped) co_return;
   }
@@ -225,7 +227,7 @@ env::Task<StatusOr<PodPlan>> PodRunner::Plan(std::shared_ptr<Pod> pod) {
     if (k8s::Find(*found, "metadata.deletionTimestamp") != nullptr)
       co_return MakeStatus(StatusCode::kUnavailable, "the claim {} is being deleted", claim);
     if (k8s::FindString(*found, "status.phase") != "Bound")
-      co_return MakeStatus(StatusCode::kUnavailable, "the claim {} isn't bound yet", claim);
+      co_return MakeStatus(StatusCode::kUnavailable, "the claim {} is not bound yet", claim);
   }
   std::map<std::string, Json> maps;
   for (const std::string& map : needs.config_maps) {
@@ -290,7 +292,7 @@ env::Task<bool> PodRunner::Prepare(std::shared_ptr<Pod> pod) {
       pod->reason = wrong ? "CreateContainerConfigError" : "ContainerCreating";
       pod->message = message;
       if (wrong || absl::IsResourceExhausted(status))
-        log::Error("pods", "{} can't be run: {}", k8s::ToString(pod->name), message);
+        log::Error("pods", "Cannot start Pod {}: {}", k8s::ToString(pod->name), message);
       MarkChanged(pod);
     }
     const bool stopped = co_await pod->stop.SleepFor(delay);
@@ -340,7 +342,7 @@ env::Task<void> PodRunner::WriteStatus(std::shared_ptr<Pod> pod) {
     const StatusOr<Json> written = co_await client_.Apply(k8s::kPods, object, options);
     const StatusCode code = written.status().code();
     if (written.ok() || code == StatusCode::kNotFound || code == StatusCode::kAborted) continue;
-    log::Warning("pods", "cannot tell the status of {}: {}", k8s::ToString(pod->name),
+    log::Warning("pods", "Cannot update the status of Pod {}: {}", k8s::ToString(pod->name),
                  Message(written.status()));
     pod->changed = true;
     const bool stopped = co_await stop_.SleepFor(kRetryDelay);

@@ -167,7 +167,7 @@ TEST_F(PodRunnerTest, ReadinessFollowsProbe) {
   EXPECT_TRUE(Ready());
   status = 503;
   world().RunFor(absl::Seconds(4));
-  EXPECT_TRUE(Ready()) << "one failure is none";
+  EXPECT_TRUE(Ready()) << "One failure is below the threshold.";
   world().RunFor(absl::Seconds(8));
   EXPECT_FALSE(Ready());
   EXPECT_TRUE(broker()->signals.empty());
@@ -230,7 +230,7 @@ TEST_F(PodRunnerTest, TerminatesGracefullyAndRemovesPod) {
   world().RunFor(absl::Seconds(10));
   EXPECT_TRUE(process->running);
   world().RunFor(absl::Seconds(6));
-  EXPECT_FALSE(process->running) << "20 s of grace are over";
+  EXPECT_FALSE(process->running) << "The grace period of 20 s has expired.";
   EXPECT_EQ(Do(store().Get(k8s::kPods, kName)).status().code(), StatusCode::kNotFound);
   EXPECT_EQ(launcher_.launched().size(), 1u);
   EXPECT_FALSE(node().env().file_system.Exists("/data/pods/default/p"));
@@ -257,7 +257,7 @@ TEST_F(PodRunnerTest, AnotherClaimOfTheSameNameIsEmpty) {
   ASSERT_TRUE(Do(store().Delete(k8s::kPersistentVolumeClaims, {"default", "claim"}, {})).ok());
   EXPECT_EQ(Do(store().Create(k8s::kPersistentVolumeClaims, Claim())).status().code(),
             StatusCode::kAlreadyExists)
-      << "it goes when nobody uses it any more";
+      << "The claim is removed only when no Pod uses it.";
   ASSERT_TRUE(Do(store().Delete(k8s::kPods, kName, {})).ok());
   world().RunFor(absl::Milliseconds(50));
   // The new Pod is created immediately and must wait for the new claim.
@@ -304,7 +304,7 @@ TEST_F(PodRunnerTest, StopsGracefullyAndResumesAfterRestart) {
   EXPECT_TRUE(Do(stop(runner_.get())));
   EXPECT_FALSE(broker()->running);
   EXPECT_EQ(broker()->signals, (std::vector<ProcessSignal>{ProcessSignal::kTerminate}));
-  EXPECT_FALSE(Stored().is_null()) << "the pod stays";
+  EXPECT_FALSE(Stored().is_null()) << "The Pod must still exist.";
   Restart();
   runner_.reset();
   NewRunner();

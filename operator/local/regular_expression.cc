@@ -60,7 +60,7 @@ class Parser {
 
   StatusOr<Piece> Parse() {
     DOHLE_ASSIGN_OR_RETURN(Piece piece, Alternatives(0));
-    if (!rest_.empty()) return Malformed(pattern_, "a ')' too many");
+    if (!rest_.empty()) return Malformed(pattern_, "a ')' has no matching '('");
     return piece;
   }
 
@@ -72,7 +72,7 @@ class Parser {
   }
 
   StatusOr<Piece> Alternatives(int depth) {
-    if (depth > kMaxDepth) return Malformed(pattern_, "nested too deeply");
+    if (depth > kMaxDepth) return Malformed(pattern_, "groups are nested too deeply");
     Piece alternatives;
     alternatives.kind = Piece::Kind::kAlternatives;
     do {
@@ -99,7 +99,7 @@ class Parser {
     switch (c) {
       case '(': {
         if (rest_.starts_with('?') && !rest_.starts_with("?:"))
-          return Malformed(pattern_, "flags and names of groups aren't known");
+          return Malformed(pattern_, "flags and named groups are not supported");
         if (rest_.starts_with("?:")) rest_.remove_prefix(2);
         DOHLE_ASSIGN_OR_RETURN(piece, Alternatives(depth + 1));
         if (!Take(')')) return Malformed(pattern_, "a ')' is missing");
@@ -114,7 +114,7 @@ class Parser {
       case '*':
       case '+':
       case '?':
-        return Malformed(pattern_, "nothing to repeat");
+        return Malformed(pattern_, "a repetition operator has no operand");
       default:
         break;
     }
@@ -133,7 +133,7 @@ class Parser {
   }
 
   StatusOr<std::bitset<256>> Escape() {
-    if (rest_.empty()) return Malformed(pattern_, "it ends with '\\'");
+    if (rest_.empty()) return Malformed(pattern_, "the pattern ends with '\\'");
     const char c = rest_.front();
     rest_.remove_prefix(1);
     if (const auto perl = PerlClass(c)) return *perl;
@@ -152,7 +152,7 @@ class Parser {
         break;
     }
     const bool letter = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-    if (letter) return Malformed(pattern_, std::string("\\") + c + " isn't known");
+    if (letter) return Malformed(pattern_, std::string("\\") + c + " is not supported");
     bytes.set(static_cast<uint8_t>(c));
     return bytes;
   }
@@ -181,7 +181,8 @@ class Parser {
     const bool negated = Take('^');
     for (bool first = true; !rest_.starts_with(']') || first; first = false) {
       if (rest_.empty()) return Malformed(pattern_, "a ']' is missing");
-      if (rest_.starts_with("[:")) return Malformed(pattern_, "[:names:] aren't known");
+      if (rest_.starts_with("[:"))
+        return Malformed(pattern_, "named classes such as [:alpha:] are not supported");
       std::optional<uint8_t> from;
       DOHLE_ASSIGN_OR_RETURN(const std::bitset<256> item, ClassItem(&from));
       bytes |= item;
@@ -189,7 +190,7 @@ class Parser {
       rest_.remove_prefix(1);
       std::optional<uint8_t> to;
       DOHLE_ASSIGN_OR_RETURN(const std::bitset<256> end, ClassItem(&to));
-      if (!from || !to || *from > *to) return Malformed(pattern_, "a range that is none");
+      if (!from || !to || *from > *to) return Malformed(pattern_, "a character range is invalid");
       bytes |= end;
       SetRange(bytes, *from, *to);
     }
@@ -229,12 +230,12 @@ class Parser {
         if (Take(',')) repeat.maximum = Number().value_or(kNoMaximum);
         const bool in_order = repeat.maximum == kNoMaximum || repeat.minimum <= repeat.maximum;
         if (!Take('}') || !in_order || std::max(repeat.minimum, repeat.maximum) > kMaxRepeats)
-          return Malformed(pattern_, "a repetition that is none");
+          return Malformed(pattern_, "a repetition count is invalid");
       } else {
         return piece;
       }
       Take('?');  // A lazy quantifier matches the same texts as a greedy one.
-      if (++repeats > 2) return Malformed(pattern_, "a repetition of a repetition");
+      if (++repeats > 2) return Malformed(pattern_, "too many repetition operators follow each other");
       repeat.parts.push_back(std::move(piece));
       piece = std::move(repeat);
     }
@@ -327,10 +328,11 @@ class RegularExpressionCompiler {
 };
 
 StatusOr<RegularExpression> RegularExpression::Parse(std::string_view pattern) {
-  if (pattern.size() > kMaxPatternBytes) return Malformed(pattern.substr(0, 100), "it is too long");
+  if (pattern.size() > kMaxPatternBytes) return Malformed(pattern.substr(0, 100), "the pattern is too long");
   DOHLE_ASSIGN_OR_RETURN(const Piece piece, Parser(pattern).Parse());
   RegularExpression expression;
-  if (!RegularExpressionCompiler(expression).Compile(piece)) return Malformed(pattern, "it is too large");
+  if (!RegularExpressionCompiler(expression).Compile(piece))
+    return Malformed(pattern, "the compiled pattern is too large");
   return expression;
 }
 

@@ -69,8 +69,10 @@ void ReadBounds(const json& definition, Schema& schema) {
 }  // namespace
 
 StatusOr<Schema> ReadSchema(const json& definition, const std::string& path, int depth) {
-  if (!definition.is_object()) return MakeStatus(StatusCode::kInvalidArgument, "{}: not a schema", path);
-  if (depth > kMaxSchemaDepth) return MakeStatus(StatusCode::kInvalidArgument, "{}: nested too deeply", path);
+  if (!definition.is_object())
+    return MakeStatus(StatusCode::kInvalidArgument, "{}: the schema must be an object", path);
+  if (depth > kMaxSchemaDepth)
+    return MakeStatus(StatusCode::kInvalidArgument, "{}: the schema is nested too deeply", path);
   Schema schema;
   schema.type = k8s::FindString(definition, "type");
   schema.required = Strings(definition, "required");

@@ -134,7 +134,8 @@ TEST_F(SchemaValidatorTest, RejectsInvalidDefinition) {
   bad["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]["x-kubernetes-validations"][0]
      ["rule"] = "self +";
   EXPECT_EQ(Message(SchemaValidator::FromDefinition(bad, "v1alpha1").status()),
-            "openAPIV3Schema.properties.spec: self +: CEL, character 7: it ends too early");
+            "openAPIV3Schema.properties.spec: self +: invalid CEL expression at character 7: the expression "
+            "is incomplete");
 }
 
 }  // namespace

@@ -96,7 +96,8 @@ StatusOr<ObjectSelector::Requirement> ObjectSelector::ParseField(std::string_vie
 StatusOr<ObjectSelector> ObjectSelector::Parse(const k8s::Selector& selector) {
   ObjectSelector parsed;
   if (selector.labels.size() > kMaxSelectorBytes || selector.fields.size() > kMaxSelectorBytes)
-    return MakeStatus(StatusCode::kInvalidArgument, "a selector has at most {} bytes", kMaxSelectorBytes);
+    return MakeStatus(StatusCode::kInvalidArgument, "a selector must have at most {} bytes",
+                      kMaxSelectorBytes);
   for (const std::string_view part : Split(selector.labels)) {
     DOHLE_ASSIGN_OR_RETURN(Requirement requirement, ParseLabel(part));
     parsed.requirements_.push_back(std::move(requirement));

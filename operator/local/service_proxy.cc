@@ -111,7 +111,8 @@ std::map<uint16_t, ServiceProxy::Wanted> ServiceProxy::WantedPorts() {
       const auto [holder, is_first] = wanted.try_emplace(port, Wanted{name, object, index});
       if (is_first || holder->second.service == name) return;
       contended_.push_back(
-          fmt::format("clients don't reach {} at port {}: {} has it; give one of them another port",
+          fmt::format("Cannot expose Service {} on port {}: Service {} already uses the port. Give one of "
+                      "them another port.",
                       k8s::ToString(name), port, k8s::ToString(holder->second.service)));
     };
     for (size_t i = 0; i < ports->size(); ++i) want(AsPort(k8s::FindInt((*ports)[i], "nodePort", 0)), i);
@@ -148,7 +149,7 @@ void ServiceProxy::Listen() {
     if (listener.ok()) {
       listeners_[port] = std::move(*listener);
     } else {
-      faults_.push_back(fmt::format("clients don't reach {} at port {}: {}", k8s::ToString(wanted.service),
+      faults_.push_back(fmt::format("Cannot expose Service {} on port {}: {}", k8s::ToString(wanted.service),
                                     port, Message(listener.status())));
     }
   }

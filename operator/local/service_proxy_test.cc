@@ -96,7 +96,7 @@ class ServiceProxyTest : public StoreTest {
 
 TEST_F(ServiceProxyTest, ForwardsToReadyPodsInRoundRobinOrder) {
   AddService(30092);
-  EXPECT_EQ(Ask(30092), "") << "no pod yet";
+  EXPECT_EQ(Ask(30092), "") << "The Service has no Pod yet.";
   AddPod("p0", "127.0.1.1", true);
   AddPod("p1", "127.0.1.2", false);
   EXPECT_EQ(Ask(30092), "p0hello");
@@ -131,7 +131,7 @@ TEST_F(ServiceProxyTest, TakesAPortOnceItIsFree) {
   AddService(30092);
   EXPECT_EQ(Ask(30092), "p0hello");
   ASSERT_EQ(proxy_->faults().size(), 1U);
-  EXPECT_TRUE(proxy_->faults()[0].starts_with("clients don't reach default/s at port 9092: "))
+  EXPECT_TRUE(proxy_->faults()[0].starts_with("Cannot expose Service default/s on port 9092: "))
       << proxy_->faults()[0];
   other->reset();
   world().RunFor(kListenAgainAfter);
@@ -147,7 +147,8 @@ TEST_F(ServiceProxyTest, TheOldestServiceKeepsItsPort) {
   world().RunFor(kListenAgainAfter);
   ASSERT_EQ(proxy_->faults().size(), 1U);
   EXPECT_EQ(proxy_->faults()[0],
-            "clients don't reach default/a at port 9092: default/s has it; give one of them another port");
+            "Cannot expose Service default/a on port 9092: Service default/s already uses the port. Give one "
+            "of them another port.");
   ASSERT_TRUE(Do(store().Delete(k8s::kServices, {"default", "s"}, {})).ok());
   world().RunFor(kListenAgainAfter);
   EXPECT_TRUE(proxy_->faults().empty());

@@ -60,7 +60,7 @@ StatusOr<WatchEvent> StoreWatch::Take() {
       return MakeStatus(StatusCode::kOutOfRange, "the watch of {} fell behind: version {} is too old",
                         kind_.resource.plural, version_);
     }
-    if (change == nullptr) return MakeStatus(StatusCode::kNotFound, "no event");
+    if (change == nullptr) return MakeStatus(StatusCode::kNotFound, "no event is pending");
     version_ = change->version;
     if (change->kind != &kind_ || !InScope(change->name)) continue;
     const bool before = Wanted(change->before);
@@ -91,8 +91,9 @@ env::Task<StatusOr<WatchEvent>> StoreWatch::Next(absl::Duration patience) {
                      {"metadata", {{"resourceVersion", std::to_string(version_)}}}};
       co_return WatchEvent{WatchEvent::Type::kBookmark, std::make_shared<const Json>(std::move(object))};
     }
-    if (now >= deadline) co_return MakeStatus(StatusCode::kDeadlineExceeded, "no event in time");
-    if (store_->closed()) co_return MakeStatus(StatusCode::kUnavailable, "the store has ended");
+    if (now >= deadline)
+      co_return MakeStatus(StatusCode::kDeadlineExceeded, "no event arrived before the timeout");
+    if (store_->closed()) co_return MakeStatus(StatusCode::kUnavailable, "the store was closed");
     wakeup_ = store_->Wakeup();
     const std::shared_ptr<env::OneShot<bool>> wakeup = wakeup_;
     co_await wakeup->WaitFor(std::min(deadline, bookmark) - now);

@@ -230,7 +230,8 @@ std::optional<YamlFault> BuildYamlDocument(std::string_view text, int first_line
     // stray comma.
     if (parser.HandleNextDocument(builder)) parser.HandleNextDocument(builder);
   } catch (const YAML::Exception& e) {
-    if (!builder.error()) return YamlFault{first_line + std::max(e.mark.line, 0), "", "not YAML: " + e.msg};
+    if (!builder.error())
+      return YamlFault{first_line + std::max(e.mark.line, 0), "", "invalid YAML: " + e.msg};
   }
   if (builder.error()) return builder.error();
   document->value = std::make_shared<const Json>(builder.TakeRoot());

@@ -130,7 +130,7 @@ TEST(YamlDocument, AFaultDoesNotStopTheOthers) {
   ParseYaml("a: 1\n---\na: [1\nb: 2\n---\na: 3\n---\na: 1\nb:\n  c: 1\n  d: .inf\n", &documents, &faults);
   ASSERT_EQ(documents.size(), 2u);
   ASSERT_EQ(faults.size(), 2u);
-  EXPECT_THAT(faults[0].sentence, HasSubstr("not YAML: "));
+  EXPECT_THAT(faults[0].sentence, HasSubstr("invalid YAML: "));
   EXPECT_GE(faults[0].line, 3);
   EXPECT_EQ(faults[1].field, "b.d");
   EXPECT_EQ(faults[1].line, 11);

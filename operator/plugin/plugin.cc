@@ -39,7 +39,9 @@ StatusOr<std::set<std::string>> Fenced(const PluginCommand& command, std::string
   }
   if (all) return std::set<std::string>();
   if (fenced.contains("*")) {
-    return MakeStatus(StatusCode::kInvalidArgument, "all brokers are fenced: unfence all, then fence some");
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "cannot unfence single brokers while all brokers are fenced. Unfence all of them, and "
+                      "then fence those that should stay stopped");
   }
   for (const std::string& broker : command.brokers) fenced.erase(broker);
   return fenced;
@@ -62,16 +64,18 @@ StatusOr<Change> ChangeFor(const PluginCommand& command, const k8s::ObjectMeta& 
   switch (command.action) {
     case Action::kApprove:
       return Change{Annotate(resources::kApproveAnnotation, command.plan_id),
-                    fmt::format("{}: plan {} may go\n", name, command.plan_id)};
+                    fmt::format("{}: approved plan {}\n", name, command.plan_id)};
     case Action::kRoll:
-      return Change{Annotate(resources::kRollAnnotation, k8s::FormatTime(now_ms)),
-                    fmt::format("{}: its brokers will be restarted; see kubectl dohle plan\n", name)};
+      return Change{
+          Annotate(resources::kRollAnnotation, k8s::FormatTime(now_ms)),
+          fmt::format("{}: the brokers will be restarted. Run `kubectl dohle plan` to follow the progress.\n",
+                      name)};
     case Action::kHibernate:
       return Change{{{"spec", {{"hibernated", true}}}},
-                    fmt::format("{}: its brokers will be stopped\n", name)};
+                    fmt::format("{}: the brokers will be stopped\n", name)};
     case Action::kWake:
       return Change{{{"spec", {{"hibernated", false}}}},
-                    fmt::format("{}: its brokers will be started\n", name)};
+                    fmt::format("{}: the brokers will be started\n", name)};
     default:
       break;
   }
@@ -133,7 +137,8 @@ env::Task<StatusOr<std::string>> RunPlugin(k8s::Client* client, PluginCommand co
   const k8s::ObjectName name{ns, command.cluster};
   StatusOr<Json> cluster = co_await client->Get(k8s::kClusters, name);
   if (absl::IsNotFound(cluster.status())) {
-    co_return MakeStatus(StatusCode::kNotFound, "there is no Cluster {} in the namespace {}: see -n",
+    co_return MakeStatus(StatusCode::kNotFound,
+                         "there is no Cluster {} in the namespace {}. Use -n to select another namespace",
                          name.name, ns);
   }
   if (!cluster.ok()) co_return cluster.status();

@@ -37,7 +37,7 @@ bool IsBrokerId(std::string_view text) {
 }
 
 Status Misused(const Verb& verb) {
-  return MakeStatus(StatusCode::kInvalidArgument, "the form is: kubectl dohle {}", verb.form);
+  return MakeStatus(StatusCode::kInvalidArgument, "usage: kubectl dohle {}", verb.form);
 }
 
 Status TakeBrokers(const Verb& verb, std::span<const std::string> words, PluginCommand& command) {
@@ -47,7 +47,7 @@ Status TakeBrokers(const Verb& verb, std::span<const std::string> words, PluginC
   }
   for (const std::string& word : words) {
     if (!IsBrokerId(word)) {
-      return MakeStatus(StatusCode::kInvalidArgument, "a broker is named by its id (0, 1, ...), not \"{}\"",
+      return MakeStatus(StatusCode::kInvalidArgument, "expected a broker id such as 0 or 1, not \"{}\"",
                         word);
     }
     command.brokers.push_back(word);
@@ -59,8 +59,7 @@ Status TakeWords(const std::vector<std::string>& words, PluginCommand& command) 
   const auto verb = std::find_if(std::begin(kVerbs), std::end(kVerbs),
                                  [&](const Verb& known) { return known.word == words[0]; });
   if (verb == std::end(kVerbs)) {
-    return MakeStatus(StatusCode::kInvalidArgument, "there is no command {}; see kubectl dohle --help",
-                      words[0]);
+    return MakeStatus(StatusCode::kInvalidArgument, "unknown command {}; see kubectl dohle --help", words[0]);
   }
   if (words.size() < 2) return Misused(*verb);
   command.action = verb->action;
@@ -117,7 +116,7 @@ StatusOr<PluginCommand> ParsePluginCommand(std::span<const char* const> argument
       return known.name == name || known.abbreviation == name;
     });
     if (flag == std::end(kTextFlags)) {
-      return MakeStatus(StatusCode::kInvalidArgument, "there is no flag {}; see kubectl dohle --help", name);
+      return MakeStatus(StatusCode::kInvalidArgument, "unknown flag {}; see kubectl dohle --help", name);
     }
     if (equals != std::string_view::npos) {
       command.*flag->field = argument.substr(equals + 1);
@@ -133,18 +132,18 @@ StatusOr<PluginCommand> ParsePluginCommand(std::span<const char* const> argument
 }
 
 std::string_view PluginHelpText() {
-  return R"(kubectl dohle: looks at Dohle Clusters and tells their operator what to do.
+  return R"(kubectl dohle: inspects and operates Dohle Clusters.
 
-  kubectl dohle status CLUSTER               what runs, and what is wrong
-  kubectl dohle plan CLUSTER                 what the operator is about to do, why, and what blocks it
-  kubectl dohle approve CLUSTER PLAN-ID      lets a plan go that waits for approval
-  kubectl dohle roll CLUSTER                 restarts all brokers, as many at once as no partition forbids
-  kubectl dohle fence CLUSTER BROKER...      stops brokers and keeps them stopped; "all" for every broker
-  kubectl dohle unfence CLUSTER BROKER...    lets them run again
-  kubectl dohle hibernate CLUSTER            stops all brokers, keeps volumes and configuration
-  kubectl dohle wake CLUSTER                 starts them again
-  kubectl dohle logs CLUSTER [BROKER] [-f]   what the brokers print, by kubectl
-  kubectl dohle report CLUSTER               all that is known of it as JSON, without secrets, to send to others
+  kubectl dohle status CLUSTER               Shows the brokers, the conditions and the pending steps.
+  kubectl dohle plan CLUSTER                 Shows the operator's next steps and what blocks them.
+  kubectl dohle approve CLUSTER PLAN-ID      Approves a plan that is waiting for approval.
+  kubectl dohle roll CLUSTER                 Starts a rolling restart of all brokers.
+  kubectl dohle fence CLUSTER BROKER...      Stops brokers and keeps them stopped. "all" means every broker.
+  kubectl dohle unfence CLUSTER BROKER...    Starts fenced brokers again.
+  kubectl dohle hibernate CLUSTER            Stops all brokers and keeps their volumes and configuration.
+  kubectl dohle wake CLUSTER                 Starts a hibernated cluster again.
+  kubectl dohle logs CLUSTER [BROKER] [-f]   Prints the logs of one broker or of all brokers.
+  kubectl dohle report CLUSTER               Prints a JSON report for support requests, with secrets redacted.
 
 Flags: -n, --namespace NAMESPACE; --context CONTEXT; --kubeconfig FILE; --version; --help
 )";

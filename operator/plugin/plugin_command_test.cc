@@ -38,16 +38,15 @@ TEST(PluginCommandTest, ParsesArgumentsOfEachCommand) {
 }
 
 TEST(PluginCommandTest, ExplainsUsageErrors) {
-  EXPECT_EQ(Refusal({"stat", "main"}), "there is no command stat; see kubectl dohle --help");
-  EXPECT_EQ(Refusal({"status"}), "the form is: kubectl dohle status CLUSTER");
-  EXPECT_EQ(Refusal({"status", "main", "0"}), "the form is: kubectl dohle status CLUSTER");
-  EXPECT_EQ(Refusal({"fence", "main"}), "the form is: kubectl dohle fence CLUSTER BROKER... (or all)");
+  EXPECT_EQ(Refusal({"stat", "main"}), "unknown command stat; see kubectl dohle --help");
+  EXPECT_EQ(Refusal({"status"}), "usage: kubectl dohle status CLUSTER");
+  EXPECT_EQ(Refusal({"status", "main", "0"}), "usage: kubectl dohle status CLUSTER");
+  EXPECT_EQ(Refusal({"fence", "main"}), "usage: kubectl dohle fence CLUSTER BROKER... (or all)");
   EXPECT_EQ(Refusal({"fence", "main", "main-broker-0"}),
-            "a broker is named by its id (0, 1, ...), not \"main-broker-0\"");
-  EXPECT_EQ(Refusal({"logs", "main", "0", "1"}),
-            "the form is: kubectl dohle logs CLUSTER [BROKER] [--follow]");
+            "expected a broker id such as 0 or 1, not \"main-broker-0\"");
+  EXPECT_EQ(Refusal({"logs", "main", "0", "1"}), "usage: kubectl dohle logs CLUSTER [BROKER] [--follow]");
   EXPECT_EQ(Refusal({"status", "main", "-n"}), "-n needs a value");
-  EXPECT_EQ(Refusal({"status", "main", "--nope"}), "there is no flag --nope; see kubectl dohle --help");
+  EXPECT_EQ(Refusal({"status", "main", "--nope"}), "unknown flag --nope; see kubectl dohle --help");
   for (const char* verb :
        {"status", "plan", "approve", "roll", "fence", "unfence", "hibernate", "wake", "logs", "report"}) {
     EXPECT_THAT(PluginHelpText(), HasSubstr(std::string("kubectl dohle ") + verb + " CLUSTER"));

@@ -123,7 +123,7 @@ void AddVersion(const Json& cluster, absl::FunctionRef<void(std::string, std::st
   }
   const std::string available = FindString(*upgrade, "availableImage");
   if (!available.empty())
-    fact("Available", available + ", which the operator came with: set spec.image to run it");
+    fact("Available", available + " is the operator's default image. Set spec.image to upgrade to it.");
 }
 
 std::string YesOrNo(bool yes) { return yes ? "yes" : "no"; }
@@ -152,7 +152,7 @@ std::string StatusText(const Json& cluster) {
        fmt::format("{}/{}", FindString(cluster, "metadata.namespace"), FindString(cluster, "metadata.name")));
   fact("Phase", FindString(cluster, "status.phase"));
   fact("Cluster id", FindString(cluster, "status.clusterId"));
-  fact("Brokers", fmt::format("{} of {} ready, {} asked for", FindInt(cluster, "status.readyReplicas", 0),
+  fact("Brokers", fmt::format("{} of {} ready, {} desired", FindInt(cluster, "status.readyReplicas", 0),
                               FindInt(cluster, "status.replicas", 0), FindInt(cluster, "spec.brokers", 1)));
   fact("Partitions",
        fmt::format("{} offline, {} under-replicated", FindInt(cluster, "status.offlinePartitions", 0),
@@ -188,7 +188,7 @@ std::string PlanText(const Json& cluster) {
     text += fmt::format("{:3}. {} {}: {}\n", ++number, OrDash(FindString(step, "action")),
                         OrDash(FindString(step, "object")), OrDash(FindString(step, "reason")));
     const std::string blocked_by = FindString(step, "blockedBy");
-    if (!blocked_by.empty()) text += "     waits: " + blocked_by + "\n";
+    if (!blocked_by.empty()) text += "     Blocked: " + blocked_by + "\n";
   }
   return text;
 }

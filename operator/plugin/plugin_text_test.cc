@@ -27,25 +27,26 @@ constexpr char kCluster[] = R"({
       {"action": "RestartBroker", "object": "Pod/main-broker-2", "reason": "likewise", "blockedBy": "broker 1 restarts"}]}})";
 
 TEST(PluginTextTest, Status) {
-  EXPECT_EQ(StatusText(k8s::ReadJson(kCluster)),
-            "Cluster            kafka/main\n"
-            "Phase              Updating\n"
-            "Cluster id         abc\n"
-            "Brokers            2 of 3 ready, 3 asked for\n"
-            "Partitions         0 offline, 4 under-replicated\n"
-            "Version            0.2.0, image dohle-broker:2, since 2026-11-21T12:00:00Z\n"
-            "Feature levels     kraft.version 1, metadata.version 30\n"
-            "Available          dohle-broker:3, which the operator came with: set spec.image to run it\n"
-            "Listener internal  main-bootstrap.kafka.svc:9092\n"
-            "Ready              False (StepsPending) 2 steps to take\n"
-            "\n"
-            "BROKER  POD            NODE  READY  LEADERS  REPLICAS  BYTES  VERSION\n"
-            "0       main-broker-0  n1    yes    5        9         77     -\n"
-            "\n"
-            "Plan: 2 steps\n"
-            "  1. RestartBroker Pod/main-broker-1: its configuration has changed\n"
-            "  2. RestartBroker Pod/main-broker-2: likewise\n"
-            "     waits: broker 1 restarts\n");
+  EXPECT_EQ(
+      StatusText(k8s::ReadJson(kCluster)),
+      "Cluster            kafka/main\n"
+      "Phase              Updating\n"
+      "Cluster id         abc\n"
+      "Brokers            2 of 3 ready, 3 desired\n"
+      "Partitions         0 offline, 4 under-replicated\n"
+      "Version            0.2.0, image dohle-broker:2, since 2026-11-21T12:00:00Z\n"
+      "Feature levels     kraft.version 1, metadata.version 30\n"
+      "Available          dohle-broker:3 is the operator's default image. Set spec.image to upgrade to it.\n"
+      "Listener internal  main-bootstrap.kafka.svc:9092\n"
+      "Ready              False (StepsPending) 2 steps to take\n"
+      "\n"
+      "BROKER  POD            NODE  READY  LEADERS  REPLICAS  BYTES  VERSION\n"
+      "0       main-broker-0  n1    yes    5        9         77     -\n"
+      "\n"
+      "Plan: 2 steps\n"
+      "  1. RestartBroker Pod/main-broker-1: its configuration has changed\n"
+      "  2. RestartBroker Pod/main-broker-2: likewise\n"
+      "     Blocked: broker 1 restarts\n");
   EXPECT_EQ(PlanText(Json::object()), "Plan: nothing to do\n");
   EXPECT_EQ(PlanText(k8s::ReadJson(R"({"status":{"plan":[{"action":"A","object":"B","reason":"c"}]}})")),
             "Plan: 1 step\n  1. A B: c\n");

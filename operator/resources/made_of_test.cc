@@ -122,7 +122,7 @@ TEST(MadeOfTest, ControllerRestartsOnlyForItsOwnSettings) {
       "listeners":[{"name":"internal"},{"name":"outside","port":9094,"type":"nodePort"}],)" +
                                   own + "}")),
       "")
-      << "of brokers";
+      << "These settings apply only to brokers.";
   EXPECT_EQ(ChangesSince(kFirstController, ControllerMade(R"({"dedicatedControllers":{"replicas":5}})")),
             "resources");
   EXPECT_EQ(ChangesSince(kFirstController,

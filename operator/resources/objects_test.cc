@@ -249,7 +249,7 @@ TEST(BrokerConfigTest, UserValuesOverrideDefaultsButNotOperatorOwnedKeys) {
       {"default.replication.factor", "7"}, {"log.retention.ms", "5"}, {"process.roles", "broker"}};
   const std::string text = ServerProperties(built.subject());
   EXPECT_THAT(text, HasSubstr("default.replication.factor=7\n"));
-  EXPECT_THAT(text, Not(HasSubstr("log.retention.ms"))) << "it is set while brokers run";
+  EXPECT_THAT(text, Not(HasSubstr("log.retention.ms"))) << "This property is set dynamically.";
   EXPECT_THAT(text, HasSubstr("process.roles=broker,controller\n"));
   // Paths are passed as arguments of the container.
   EXPECT_THAT(text, Not(HasSubstr(std::string(kDataMountPath))));

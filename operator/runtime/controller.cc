@@ -43,8 +43,8 @@ env::Task<void> Controller::ReconcileOne(k8s::ObjectName name) {
   const absl::Duration delay = queue_->AddAfterFailure(name);
   // A conflict is not worth a warning. It only means that our copy was stale, and the watch will update it.
   if (absl::IsAborted(result.status())) co_return;
-  log::Warning("operator", "{} {}: {}; again in {} ms", name_, ToString(name), Message(result.status()),
-               absl::ToInt64Milliseconds(delay));
+  log::Warning("operator", "Cannot reconcile {} {}: {}. Retrying in {} ms.", name_, ToString(name),
+               Message(result.status()), absl::ToInt64Milliseconds(delay));
 }
 
 env::Task<void> Controller::Stop() {

@@ -52,7 +52,7 @@ TEST(ElectionTest, OldLeaderStopsBeforeNewLeaderTakesOver) {
       return;
     }
   }
-  FAIL() << "the lease is never taken";
+  FAIL() << "The Lease was never acquired.";
 }
 
 TEST(ElectionTest, DefaultLimitsAreConsistent) {

@@ -18,7 +18,8 @@ const Status& StatusOf(const StatusOr<T>& result) {
 
 Status GatedClient::CheckOpen() const {
   if (open_()) return OkStatus();
-  return MakeStatus(StatusCode::kCancelled, "this operator doesn't lead (any more): another one acts");
+  return MakeStatus(StatusCode::kCancelled,
+                    "the request was not sent, because this operator is not the leader");
 }
 
 template <typename T>

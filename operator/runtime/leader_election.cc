@@ -38,7 +38,7 @@ env::Task<void> LeaderElection::Run(env::StopSignal& stop) {
   for (;;) {
     const Status status = co_await Turn();
     if (!status.ok() && !absl::IsAborted(status) && !absl::IsAlreadyExists(status)) {
-      log::Warning("operator", "lease {}: {}", ToString(lease_), Message(status));
+      log::Warning("operator", "Cannot acquire or renew the Lease {}: {}", ToString(lease_), Message(status));
     }
     Tell();
     // Add up to 20% of jitter, so that candidates that started together do not stay in lockstep.
@@ -97,15 +97,15 @@ env::Task<void> LeaderElection::Release() {
   (*stored)["spec"]["renewTime"] = k8s::FormatMicroTime(clock_.WallTimeMs());
   const StatusOr<k8s::Json> written = co_await env::Within(
       patience, client_.Replace(k8s::kLeases, std::move(*stored), k8s::Subresource::kNone));
-  if (!written.ok()) log::Warning("operator", "can't release the lease: {}", Message(written.status()));
+  if (!written.ok()) log::Warning("operator", "Cannot release the Lease: {}", Message(written.status()));
 }
 
 void LeaderElection::Tell() {
   const bool leads = Leads();
   if (leads == told_) return;
   told_ = leads;
-  log::Info("operator", "{} {} the lease {}", election_.identity(), leads ? "holds" : "has lost",
-            ToString(lease_));
+  log::Info("operator", "Operator {} {} the Lease {}.", election_.identity(),
+            leads ? "has acquired" : "has lost", ToString(lease_));
   if (on_change_) on_change_(leads);
 }
 

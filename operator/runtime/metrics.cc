@@ -48,19 +48,19 @@ struct OperatorMetrics::Parts {
   prometheus::Registry registry;
   prometheus::Family<prometheus::Counter>& reconciliations =
       Family(registry, prometheus::BuildCounter(), "dohle_operator_reconciliations_total",
-             "Reconciliations that ended, by controller and result.");
+             "The number of completed reconciliations, by controller and result.");
   prometheus::Family<Histogram>& reconcile_seconds =
       Family(registry, prometheus::BuildHistogram(), "dohle_operator_reconciliation_duration_seconds",
-             "How long a reconciliation took.");
+             "The duration of a reconciliation in seconds.");
   prometheus::Family<prometheus::Counter>& api_requests =
       Family(registry, prometheus::BuildCounter(), "dohle_operator_api_requests_total",
-             "Requests to the Kubernetes API, by verb, resource and result.");
+             "The number of requests to the Kubernetes API, by verb, resource and result.");
   prometheus::Family<Histogram>& api_seconds =
       Family(registry, prometheus::BuildHistogram(), "dohle_operator_api_request_duration_seconds",
-             "How long the Kubernetes API took to answer.");
+             "The duration of a request to the Kubernetes API in seconds.");
   prometheus::Family<prometheus::Counter>& events =
       Family(registry, prometheus::BuildCounter(), "dohle_operator_events_total",
-             "Events that were recorded on resources, by reason.");
+             "The number of Events that were recorded on resources, by reason.");
   std::vector<MetricSource> sources;
 };
 

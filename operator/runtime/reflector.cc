@@ -37,7 +37,7 @@ env::Task<void> Reflector::Run(env::StopSignal& stop) {
       resource_version_.clear();
     } else if (!status.ok()) {
       ++failures_;
-      log::Warning("operator", "{} of {}: {}; trying again", resource_version_.empty() ? "list" : "watch",
+      log::Warning("operator", "Cannot {} {}: {}. Retrying.", resource_version_.empty() ? "list" : "watch",
                    scope_.resource.plural, Message(status));
     }
     if (fruitful) back_off.Reset();

@@ -28,7 +28,7 @@ def test_cluster_drift(world, quickstart):
     eventually(another, "the Service is recreated", deadlines.CHANGE_SEEN)
     world.kubectl("label", "-n", NAMESPACE, "service/quickstart-bootstrap", "--overwrite", "dohle.dev/cluster=other")
     world.until("services", "quickstart-bootstrap", lambda s: s["metadata"]["labels"]["dohle.dev/cluster"] == "quickstart",
-                "its label is mended", deadlines.CHANGE_SEEN)
+                "the label is restored", deadlines.CHANGE_SEEN)
     check(world.api.get("configmaps", "somebodys", NAMESPACE), "the operator deleted a ConfigMap that it does not own")
 
 
@@ -171,7 +171,7 @@ def test_cluster_racks(world):
     equal({"0": None}, world.admin("racks", bootstrap=address), "the racks while the operator may not read Nodes")
 
     may_read_nodes("auto")
-    world.until("clusters", "placed", lambda c: c["status"]["phase"] == "Ready", "Ready with a rack", deadlines.POD_BACK + deadlines.CLUSTER_READY, name)
+    world.until("clusters", "placed", lambda c: c["status"]["phase"] == "Ready", "the Cluster is Ready with rack awareness", deadlines.POD_BACK + deadlines.CLUSTER_READY, name)
     node = world.broker_pod("placed", 0, name)["spec"]["nodeName"]
     address = world.bootstrap("external", "placed", name)
     equal({"0": f"rack-of-{node}"}, world.admin("racks", bootstrap=address), "the racks after the permission is granted")
@@ -204,7 +204,7 @@ def test_cluster_load_balancers(world):
     public = {"name": "public", "port": 9095, "type": "loadBalancer"}
     world.apply([cluster("gate", brokers=2, listeners=[{"name": "internal", "port": 9092, "type": "internal"}, public]),
                  topic("visits", "gate", partitions=4)], name)
-    world.until("clusters", "gate", lambda c: "has no load balancer yet" in json.dumps(c.get("status", {})), "the status says what is missing", deadlines.CHANGE_SEEN, name)
+    world.until("clusters", "gate", lambda c: "has no load balancer yet" in json.dumps(c.get("status", {})), "the status reports the missing load balancer", deadlines.CHANGE_SEEN, name)
     check(not world.api.list("pods", name), "Pods were created before their load balancers had addresses")
     pool = (f"{BALANCERS}.{i}" for i in range(1, 255))
     eventually(lambda: give_balancers(world, name, pool) and is_ready(world.api.get("clusters", "gate", name)),

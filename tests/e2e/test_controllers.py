@@ -31,7 +31,7 @@ def claims(world):
 def votes(world, timeout_s=deadlines.ROLLED):
     """Waits until the Cluster is Ready and all three controllers are voters, and returns the Cluster."""
     return world.until("clusters", CLUSTER, lambda c: is_ready(c) and [v["id"] for v in c["status"].get("controllers", []) if v.get("votes")] == VOTERS,
-                       f"Ready with the voters {VOTERS}", timeout_s, PLACE)
+                       f"the Cluster is Ready with the voters {VOTERS}", timeout_s, PLACE)
 
 
 def metadata_is_written(world, name):

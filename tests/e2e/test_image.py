@@ -32,7 +32,7 @@ def test_image_of_the_broker(world):
     address = first["status"]["podIP"] + ":9092"
     world.kcat(address, "-P", "-t", "letters", "-X", "acks=all", stdin="".join(f"{i}\n" for i in range(1000)))
     world.signal(first, "broker")
-    world.until("pods", NAME, lambda p: pod_ready(p) and incarnation(p) != incarnation(first), "Ready after kill -9",
+    world.until("pods", NAME, lambda p: pod_ready(p) and incarnation(p) != incarnation(first), "the Cluster is Ready after SIGKILL",
                 deadlines.POD_BACK, NAME)
     out = world.kcat(address, "-C", "-t", "letters", "-o", "beginning", "-e", "-q")
     equal(sorted(map(str, range(1000))), sorted(out.split()), "the records after SIGKILL")

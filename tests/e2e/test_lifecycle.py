@@ -96,7 +96,7 @@ class Story:
         def settled(cluster):
             return (is_ready(cluster) and condition(cluster, "Progressing")["status"] == "False"
                     and [b["id"] for b in cluster["status"]["brokers"]] == list(range(brokers)))
-        return self.world.until("clusters", CLUSTER, settled, f"at rest with {brokers} brokers", deadlines.SCALED, NAMESPACE)
+        return self.world.until("clusters", CLUSTER, settled, f"the Cluster is stable with {brokers} brokers", deadlines.SCALED, NAMESPACE)
 
     def scale(self, brokers):
         started = time.monotonic()

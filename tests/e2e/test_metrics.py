@@ -20,7 +20,7 @@ def test_metrics_lag(world):
     def in_status(thing):
         found = thing["status"].get("largestLag") or {}
         return (found.get("group"), found.get("records")) == ("readers", WRITTEN - READ) and found.get("seconds", 0) > 0
-    world.until("topics", "measured", in_status, f"a lag of {WRITTEN - READ} in the status", deadlines.METRICS_AGREE)
+    world.until("topics", "measured", in_status, f"the status shows a lag of {WRITTEN - READ}", deadlines.METRICS_AGREE)
 
     broker = world.broker_pod()["status"]["podIP"]
     eventually(lambda: sum_of(world.scrape(broker), LAG, consumergroup="readers", topic="measured") == WRITTEN - READ,
@@ -33,6 +33,6 @@ def test_metrics_lag(world):
 def test_metrics_bytes(world):
     world.topic("weighed")
     world.produce("weighed", ["x" * 1000] * 1000)
-    world.until("topics", "weighed", lambda t: t["status"].get("bytes", 0) > 1_000_000, "a megabyte in the status", deadlines.METRICS_AGREE)
-    world.until("clusters", "quickstart", lambda c: c["status"]["brokers"][0].get("bytes", 0) > 1_000_000, "a megabyte of the broker",
+    world.until("topics", "weighed", lambda t: t["status"].get("bytes", 0) > 1_000_000, "the Topic's status shows a megabyte of data", deadlines.METRICS_AGREE)
+    world.until("clusters", "quickstart", lambda c: c["status"]["brokers"][0].get("bytes", 0) > 1_000_000, "the Cluster's status shows a megabyte on the broker",
                 deadlines.METRICS_AGREE)

@@ -18,7 +18,7 @@ def test_plugin_looks(world):
     eventually(lambda: world.dohle("plan", "quickstart") == "Plan: nothing to do\n",
                "`kubectl dohle plan` shows nothing to do", deadlines.CHANGE_SEEN)
     told = " ".join(world.dohle("status", "quickstart").split())
-    for words in (f"Cluster {NAMESPACE}/quickstart Phase Ready", "Brokers 1 of 1 ready, 1 asked for", "Partitions 0 offline, 0 under-replicated",
+    for words in (f"Cluster {NAMESPACE}/quickstart Phase Ready", "Brokers 1 of 1 ready, 1 desired", "Partitions 0 offline, 0 under-replicated",
                   f"Version {VERSION}, image localhost/dohle-broker:{VERSION}", "0 quickstart-broker-0 n", "Plan: nothing to do"):
         contains(told, words, "the output of `kubectl dohle status`")
     one, all_ = world.dohle("logs", "quickstart", "0").splitlines(), world.dohle("logs", "quickstart").splitlines()
@@ -39,8 +39,8 @@ def test_plugin_report(world):
 def test_plugin_refuses(world):
     """A wrong command fails with an explanation and the proper exit code."""
     for words, code, said in ((("status", "nobody"), 1, f"there is no Cluster nobody in the namespace {NAMESPACE}"),
-                              (("restart", "quickstart"), 2, "there is no command restart; see kubectl dohle --help"),
-                              (("fence", "quickstart"), 2, "the form is: kubectl dohle fence CLUSTER BROKER")):
+                              (("restart", "quickstart"), 2, "unknown command restart; see kubectl dohle --help"),
+                              (("fence", "quickstart"), 2, "usage: kubectl dohle fence CLUSTER BROKER")):
         exit_code, _, err = world.kubectl("dohle", *words, "-n", NAMESPACE, check=False)
         equal(code, exit_code, f"the exit code of `kubectl dohle {' '.join(words)}`")
         contains(err, said, f"the error of `kubectl dohle {' '.join(words)}`")
@@ -48,6 +48,6 @@ def test_plugin_refuses(world):
 
 def test_plugin_rolls(world):
     pod = world.broker_pod()
-    contains(world.dohle("roll", "quickstart"), "its brokers will be restarted", "the output of `kubectl dohle roll`")
+    contains(world.dohle("roll", "quickstart"), "the brokers will be restarted", "the output of `kubectl dohle roll`")
     check(world.broker_ready(unlike=pod)["metadata"]["uid"] != pod["metadata"]["uid"], "the Pod was not recreated")
     world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)

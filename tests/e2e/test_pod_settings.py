@@ -43,7 +43,7 @@ def _is_scheduled(world, node):
     node that its affinity names.
     """
     world.until("pods", f"{NAME}-broker-0", lambda p: "topology spread" in (condition(p, "PodScheduled") or {}).get("message", ""),
-                "the spread constraint keeps it from being scheduled", deadlines.CHANGE_SEEN, PLACE)
+                "the spread constraint prevents the Pod from being scheduled", deadlines.CHANGE_SEEN, PLACE)
     for other in world.lab.nodes:
         world.kubectl("label", "node", other, "--overwrite", f"{ROW}=a")
     world.ready("clusters", NAME, deadlines.CLUSTER_READY, PLACE)

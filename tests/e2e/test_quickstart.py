@@ -20,7 +20,7 @@ def test_quickstart_applied(world):
 
 def test_quickstart_status(world):
     cluster = world.until("clusters", "quickstart", lambda c: is_ready(c) and (condition(c, "Progressing") or {}).get("status") == "False",
-                          "Ready, with nothing left to do", deadlines.CLUSTER_READY)
+                          "the Cluster is Ready and has no pending steps", deadlines.CLUSTER_READY)
     equal("Ready", cluster["status"]["phase"], "the phase")
     equal({"internal", "external"}, {l["name"] for l in cluster["status"]["listeners"]}, "the listeners in the status")
     equal([(0, VERSION)], [(b["id"], b.get("version")) for b in cluster["status"]["brokers"]], "the brokers in the status")

@@ -94,7 +94,7 @@ def scaled_by_pods(world):
         metrics.cpu_m = 900
         started = time.monotonic()
         world.apply([autoscaler], PLACE)
-        world.until("clusters", CLUSTER, lambda c: c["spec"]["brokers"] == 5, "5 brokers are asked for", deadlines.CHANGE_SEEN, PLACE)
+        world.until("clusters", CLUSTER, lambda c: c["spec"]["brokers"] == 5, "spec.brokers is 5", deadlines.CHANGE_SEEN, PLACE)
         whole(world, range(5), deadlines.SCALED)
         equal([[f"{CLUSTER}-broker-{i}" for i in range(5)]],
               eventually(lambda: [names for names in metrics.found.values() if len(names) == 5], "the autoscaler sees five Pods", deadlines.CHANGE_SEEN),
@@ -190,11 +190,11 @@ def test_three_brokers_volumes_grown(world, load):
         allow(True)
     for i in range(3):
         world.until("persistentvolumeclaims", f"data-{CLUSTER}-{i}", lambda c: c["spec"]["resources"]["requests"]["storage"] == LARGER,
-                    f"it asks for {LARGER}", deadlines.POD_BACK, PLACE)  # The operator retries a rejected change within 30 s.
+                    f"the claim requests {LARGER}", deadlines.POD_BACK, PLACE)  # The operator retries a rejected change within 30 s.
     eventually(lambda: "its storage driver hasn't begun" in world.dohle("plan", CLUSTER, namespace=PLACE),
                "the plan reports that it waits for the storage driver", deadlines.CHANGE_SEEN)
     grow_volumes(world)
-    eventually(lambda: "GrowVolume" not in world.dohle("plan", CLUSTER, namespace=PLACE), "nothing is left to grow", deadlines.CHANGE_SEEN)
+    eventually(lambda: "GrowVolume" not in world.dohle("plan", CLUSTER, namespace=PLACE), "all volumes have grown", deadlines.CHANGE_SEEN)
     whole(world, range(3), deadlines.CHANGE_SEEN)
     equal(before, three_brokers.pods(world), "the UIDs of the Pods")
     load.progress("with larger volumes")
@@ -215,15 +215,15 @@ def halted(world, reason, words, ready=0):
     def told(thing):
         degraded = condition(thing, "Degraded") or {}
         return degraded.get("reason") == reason and words in degraded["message"] and thing["status"].get("readyReplicas", 0) >= ready
-    world.until("clusters", CLUSTER, told, f"Degraded by {reason}", deadlines.ROLLED, PLACE)
+    world.until("clusters", CLUSTER, told, f"the Cluster is Degraded with the reason {reason}", deadlines.ROLLED, PLACE)
 
 
 def levels_approved(world):
     pods = three_brokers.pods(world)
-    status = eventually(lambda: (found := upgrade(world)).get("plan") and found, "there are levels to raise", deadlines.CHANGE_SEEN)
+    status = eventually(lambda: (found := upgrade(world)).get("plan") and found, "a raise of the feature levels is pending", deadlines.CHANGE_SEEN)
     most = status["images"][-1]["levels"]["metadata.version"]
     check(status["levels"]["metadata.version"] != most, "the feature levels were raised before the approval")
-    contains(world.dohle("approve", CLUSTER, status["plan"], namespace=PLACE), f"plan {status['plan']} may go",
+    contains(world.dohle("approve", CLUSTER, status["plan"], namespace=PLACE), f"approved plan {status['plan']}",
              "the output of `kubectl dohle approve`")
     world.until("clusters", CLUSTER, lambda c: c["status"]["upgrade"]["levels"]["metadata.version"] == most, f"metadata.version {most}", deadlines.CHANGE_SEEN, PLACE)
     equal(pods, three_brokers.pods(world), "the UIDs of the Pods")
@@ -271,7 +271,7 @@ class TestUpgrade:
         load.progress("while the canary is silent")
         started = time.monotonic()
         take_canary_records(world, 1 << 20)
-        world.until("clusters", CLUSTER, lambda c: c["status"]["upgrade"]["image"] == first, "all run the first image", deadlines.ROLLED, PLACE)
+        world.until("clusters", CLUSTER, lambda c: c["status"]["upgrade"]["image"] == first, "all brokers run the first image", deadlines.ROLLED, PLACE)
         whole(world, range(3), deadlines.ROLLED)
         world.note(f"from the canary's first note to all in sync with the first image: {time.monotonic() - started:.1f} s")
         load.progress("through the way back")

@@ -46,8 +46,8 @@ def test_topic_grows_under_load(world):
 def test_topic_shrinking_is_refused(world):
     """The API server rejects invalid changes at once, with a message that explains the problem."""
     world.topic("firm", partitions=3, topicName="Firm_Name")
-    for spec, words in (({"partitions": 2}, "can't become fewer"), ({"topicName": "Other"}, "topicName can't be changed"),
-                        ({"cluster": "other"}, "cluster can't be changed"), ({"partitions": 0}, "partitions")):
+    for spec, words in (({"partitions": 2}, "cannot be decreased"), ({"topicName": "Other"}, "topicName cannot be changed"),
+                        ({"cluster": "other"}, "cluster cannot be changed"), ({"partitions": 0}, "partitions")):
         code, said = world.patch("topic", "firm", spec, check=False)
         check(code != 0, f"the API server accepted {spec}")
         contains(said, words, f"the error for {spec}")
@@ -81,7 +81,7 @@ def test_topic_bad_config(world):
     def told(thing):
         ready = condition(thing, "Ready")
         return ready and ready["status"] == "False" and "retention.ms" in ready["message"]
-    world.until("topics", "wrong", told, "a condition that names retention.ms", deadlines.TOPIC_READY)
+    world.until("topics", "wrong", told, "a condition names retention.ms", deadlines.TOPIC_READY)
     world.patch("topic", "wrong", {"config": {"retention.ms": "60000"}})
     world.ready("topics", "wrong", deadlines.TOPIC_READY)
 
@@ -134,7 +134,7 @@ def test_topic_drift(world):
     world.event("drifting", "drift")
     before = world.ready("topics", "drifting", deadlines.TOPIC_READY)["status"]["topicId"]
     world.admin("delete", "drifting")
-    world.until("topics", "drifting", lambda t: t["status"].get("topicId") not in (None, "", before), "a new topic", deadlines.DRIFT_MENDED)
+    world.until("topics", "drifting", lambda t: t["status"].get("topicId") not in (None, "", before), "the topic is recreated", deadlines.DRIFT_MENDED)
     equal(1, world.partitions("drifting"), "the number of partitions of the recreated topic")
 
 

@@ -55,7 +55,7 @@ def whole(world, brokers, timeout_s):
     wanted = list(brokers)
     world.until("clusters", CLUSTER, lambda c: is_ready(c) and [b["id"] for b in c["status"]["brokers"]] == wanted
                 and not c["status"].get("underReplicatedPartitions") and not c["status"].get("offlinePartitions"),
-                f"Ready with brokers {wanted}, all replicas in sync", timeout_s, PLACE)
+                f"the Cluster is Ready with brokers {wanted}, and all replicas are in sync", timeout_s, PLACE)
 
 
 def in_sync(world):

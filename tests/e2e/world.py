@@ -286,7 +286,7 @@ class World:
                 eventually(lambda: reachable(status["bootstrap"]),
                            f"{status['bootstrap']} accepts connections", deadlines.CHANGE_SEEN)
                 return status["bootstrap"]
-        raise Failure(f"the status of Cluster {cluster} doesn't say where the listener {listener} is")
+        raise Failure(f"the status of Cluster {cluster} has no address for the listener {listener}")
 
     def kcat(self, address, *arguments, stdin=None):
         """Runs kcat outside of Kubernetes and returns its output.

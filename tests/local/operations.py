@@ -19,7 +19,7 @@ def await_scaled(world, brokers):
     def reported(cluster):
         there = [b["id"] for b in cluster["status"].get("brokers", [])]
         return ready(cluster) and there == brokers
-    world.until("Cluster", "main", reported, f"Ready with brokers {brokers}", LONG)
+    world.until("Cluster", "main", reported, f"the Cluster is Ready with brokers {brokers}", LONG)
     world.await_brokers(brokers)
 
 
@@ -42,7 +42,7 @@ def await_in_sync(world):
     def reported(cluster):
         status = cluster["status"]
         return ready_generation(cluster) and not status.get("underReplicatedPartitions") and not status.get("offlinePartitions")
-    world.until("Cluster", "main", reported, "Ready, all replicas in sync", LONG)
+    world.until("Cluster", "main", reported, "the Cluster is Ready and all replicas are in sync", LONG)
 
 
 def uid_of(world, kind, name):

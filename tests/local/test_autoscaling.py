@@ -66,7 +66,7 @@ def test_autoscaling_burst(shared_world):
     world = shared_world
     load = _load(world, "bursting", CALM)
     try:
-        world.until("Topic", "bursting", lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "WithinTargets", "it is looked at")
+        world.until("Topic", "bursting", lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "WithinTargets", "the autoscaler reports WithinTargets")
         equal(4, world.partitions("bursting"), "the number of partitions before the burst")
         load.rate = BURST
         began = time.monotonic()
@@ -134,7 +134,7 @@ class TestBrokers:
             scaled_out = world.until("Cluster", "main", lambda c: c["status"].get("readyReplicas") == 4, "4 brokers are ready", LONG)
             equal(4, scaled_out["spec"]["brokers"], "spec.brokers")
             check(scaled_out["status"]["autoscaling"].get("lastScaleTime"), scaled_out["status"]["autoscaling"])
-            world.until("Cluster", "main", lambda c: c["status"]["autoscaling"]["reason"] == "AtMaxBrokers", "that is the most", LONG)
+            world.until("Cluster", "main", lambda c: c["status"]["autoscaling"]["reason"] == "AtMaxBrokers", "the autoscaler reports AtMaxBrokers", LONG)
         finally:
             sent = load.end()
         contains(world.event("main", "ScaledIn", LONG), "From 4 to 3 brokers", "the event")

@@ -29,7 +29,7 @@ def _votes(world, voters, controllers=None, timeout_s=LONG):
             return False
         there = cluster["status"].get("controllers", [])
         return [c["id"] for c in there] == controllers and [c["id"] for c in there if c.get("votes")] == voters
-    return world.until("Cluster", "main", so, f"Ready with the voters {voters}", timeout_s)
+    return world.until("Cluster", "main", so, f"the Cluster is Ready with the voters {voters}", timeout_s)
 
 
 def _active(world):
@@ -102,7 +102,7 @@ def test_controllers_rolled(world):
         pods = [p for p in world.objects("Pod") if p["metadata"]["name"] in names and "deletionTimestamp" not in p["metadata"]]
         seen.append(sum(1 for p in pods if condition(p).get("status") == "True"))
         return ready_generation(cluster) > generation
-    world.until("Cluster", "main", done, "Ready with other controllers", LONG)
+    world.until("Cluster", "main", done, "the Cluster is Ready with other controllers", LONG)
     after = [world.node_pid(n) for n in names]
     check(not set(before) & set(after) and None not in after,
           f"not all controllers were restarted: the process ids were {before} and are now {after}")
@@ -123,7 +123,7 @@ def test_controllers_fenced(world):
     world.write("fenced.yaml", topic("fenced", partitions=2, replicas=3))
     world.ready("Topic", "fenced", LONG)
     fence("1001,1002")
-    world.until("Cluster", "main", lambda c: "which is no majority" in json.dumps(c["status"].get("plan", [])), "the plan refuses it", LONG)
+    world.until("Cluster", "main", lambda c: "which is no majority" in json.dumps(c["status"].get("plan", [])), "the plan reports that the quorum would lose its majority", LONG)
     check(world.node_pid("main-controller-1002") is not None, "controller 1002 was stopped although the majority needs it")
     fence("")
     _votes(world, [1000, 1001, 1002])
@@ -180,7 +180,7 @@ def test_controllers_over_and_back(world):
 def test_controllers_deleted(world):
     """Deleting the Cluster deletes its Pods and Services, and with the policy Delete also its claims."""
     world.write("cluster.yaml", world.cluster(deletion="Delete", brokers=3, **_controllers(3)))
-    world.until("PersistentVolumeClaim", "data-main-controller-1000", lambda c: c["metadata"].get("ownerReferences"), "the claim is the Cluster's", LONG)
+    world.until("PersistentVolumeClaim", "data-main-controller-1000", lambda c: c["metadata"].get("ownerReferences"), "the Cluster owns the claim", LONG)
     world.ready("Cluster", "main", LONG)
     for name in ["cluster.yaml"]:
         world.delete(name)

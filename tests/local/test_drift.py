@@ -77,9 +77,9 @@ def test_topic_drift(world, tools):
     eventually(lambda: tools.config("altered") == {"retention.ms": "3600000"}, "the configuration is repaired", REPAIRED_WITHIN_S, interval_s=1)
     contains(world.event("altered", "ConfigDriftMended"), "retention.ms", "the event")
     old = before["removed"]["status"]["topicId"]
-    world.until("Topic", "removed", lambda t: t["status"].get("topicId") not in (None, "", old), "a new topic", REPAIRED_WITHIN_S)
+    world.until("Topic", "removed", lambda t: t["status"].get("topicId") not in (None, "", old), "the topic is recreated", REPAIRED_WITHIN_S)
     equal(2, world.partitions("removed"), "the number of partitions of the recreated topic")
     world.event("removed", "TopicRecreated")
     # Kafka cannot remove partitions, so the operator keeps them and reports the difference.
-    told = world.until("Topic", "grown", lambda t: t["status"].get("partitions") == 5, "5 partitions in the status", REPAIRED_WITHIN_S)
+    told = world.until("Topic", "grown", lambda t: t["status"].get("partitions") == 5, "the status shows 5 partitions", REPAIRED_WITHIN_S)
     equal("MorePartitionsThanAsked", told["status"]["conditions"][0]["reason"], "the condition's reason")

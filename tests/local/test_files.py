@@ -26,11 +26,11 @@ def test_quickstart(world):
     ports = {"9092": world.port, "9094": external}
     world.write("quickstart.yaml", re.sub("|".join(ports), lambda match: str(ports[match[0]]), text))
     world.start()
-    line = world.said(r"cluster quickstart is Ready, clients connect to ")
+    line = world.said(r"Cluster quickstart is Ready and accepts clients at ")
     contains(line, f"localhost:{world.port}", "the addresses that the operator prints")
     contains(line, f"localhost:{external}", "the addresses that the operator prints")
-    world.said("topic orders is ready with 3 partitions")
-    world.said("topic clicks is ready with 6 partitions")
+    world.said("Topic orders is ready with 3 partitions")
+    world.said("Topic clicks is ready with 6 partitions")
     world.await_partitions("orders", 3)
     world.await_partitions("clicks", 6)
     world.produce("orders", range(100))
@@ -48,12 +48,12 @@ def test_files_mistakes(world):
     world.write("quickstart.yaml", good.replace("partitions: 3", "partitions: many"))
     world.said(rf"quickstart.yaml:{line}: spec.partitions: ")
     world.write("quickstart.yaml", good.replace("partitions: 3", "partitions: 2"))
-    world.said(rf"quickstart.yaml:{line}: spec.partitions: .*can't become fewer")
+    world.said(rf"quickstart.yaml:{line}: spec.partitions: .*cannot be decreased")
     world.write("quickstart.yaml", good.replace("kind: Topic", "kind: Topics"))
     world.said(r"quickstart.yaml:\d+: kind: ")
     since = len(world.operator.lines)
     world.write("quickstart.yaml", good + "\n  - [")
-    world.said(r"quickstart.yaml:\d+: not YAML", since=since)
+    world.said(r"quickstart.yaml:\d+: invalid YAML", since=since)
     equal(3, world.partitions("orders"), "the partitions after the mistakes")
     equal(100, len(world.consume("orders")), "the number of records after the mistakes")
     world.write("quickstart.yaml", good)
@@ -87,7 +87,7 @@ def test_commands_apply_and_delete(world, tmp_path):
     world.ready("Topic", "invoices")
     world.await_partitions("invoices", 2)
     file.write_text("kind: [")
-    contains(world.command("apply", file, ok=False), "invoices.yaml:2: not YAML", "the output of `apply` for invalid YAML")
+    contains(world.command("apply", file, ok=False), "invoices.yaml:2: invalid YAML", "the output of `apply` for invalid YAML")
     contains(world.command("delete", "topic", "invoices"), "will be deleted", "the output of `delete`")
     world.gone("Topic", "invoices")
     world.await_partitions("invoices", 0)
@@ -104,11 +104,11 @@ def test_second_operator_is_refused(world):
     """A second operator on the same directory explains why it does not start."""
     code, out, err = run([executable(), "--local", world.directory, "--plain", "--metrics-port", "0"], check=False)
     equal(1, code, "the exit code of the second operator")
-    contains(out + err, "another operator runs", "the output of the second operator")
+    contains(out + err, "another operator is already running", "the output of the second operator")
 
 
 def test_stopped_operator(world):
     world.stop()
-    contains(world.command("get", "topics", ok=False), "no operator runs", "the output of `get` without an operator")
+    contains(world.command("get", "topics", ok=False), "no operator is running", "the output of `get` without an operator")
     # The operator waits for its brokers before it exits, so this limit does not depend on the load of the machine.
     eventually(lambda: world.broker_pid("quickstart") is None, "the broker has stopped with its operator", 1)

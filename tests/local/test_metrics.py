@@ -30,7 +30,7 @@ def test_metrics_lag(world):
     def in_status(thing):
         found = thing["status"].get("largestLag") or {}
         return (found.get("group"), found.get("records")) == ("readers", WRITTEN - READ) and found.get("seconds", 0) > 0
-    world.until("Topic", "measured", in_status, f"a lag of {WRITTEN - READ} in the status", LONG)
+    world.until("Topic", "measured", in_status, f"the status shows a lag of {WRITTEN - READ}", LONG)
     equal(None, world.metric("kafka_consumergroup_lag", **labels), "the lag that the operator publishes")
 
 
@@ -62,5 +62,5 @@ def test_metrics_throughput(world):
         world.produce("streamed", ["x" * 1000] * 200)  # The rate would drop to zero without further records.
         return (world.metric("dohle_topic_bytes_in_per_second", topic="streamed") or 0) > 1000
     eventually(bytes_shown, "the operator publishes the incoming byte rate")
-    world.until("Topic", "streamed", lambda t: t["status"].get("bytes", 0) > 100_000, "bytes in the status", LONG)
-    world.until("Cluster", "main", lambda c: c["status"]["brokers"][0].get("bytes", 0) > 100_000, "bytes of the broker", LONG)
+    world.until("Topic", "streamed", lambda t: t["status"].get("bytes", 0) > 100_000, "the Topic's status shows its size", LONG)
+    world.until("Cluster", "main", lambda c: c["status"]["brokers"][0].get("bytes", 0) > 100_000, "the Cluster's status shows the size of the broker's replicas", LONG)

@@ -81,7 +81,7 @@ def test_promises_default_image(world):
 def test_promises_volume_policy(world):
     """The autoGrow of a volume takes precedence over storage.autoGrow, and both honour their percentages."""
     def await_size(size):
-        world.until("PersistentVolumeClaim", "data-main-0", lambda c: c["spec"]["resources"]["requests"]["storage"] == size, f"it grows to {size}", LONG)
+        world.until("PersistentVolumeClaim", "data-main-0", lambda c: c["spec"]["resources"]["requests"]["storage"] == size, f"the claim grows to {size}", LONG)
     world.write("filling.yaml", topic("filling", replicas=1))
     world.ready("Topic", "filling", LONG)
     world.produce("filling", ["x" * 100_000] * 50)  # These 4.8 MiB fill 30 % of the volume.

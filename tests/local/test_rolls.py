@@ -48,7 +48,7 @@ def _roll(world, name, requests, **roll):
         pods = [p for p in world.objects("Pod") if "deletionTimestamp" not in p["metadata"]]
         away.append(6 - sum(1 for p in pods if condition(p).get("status") == "True"))
         return ready_generation(cluster) > generation
-    world.until("Cluster", "main", rolled, "Ready with the new configuration", LONG)
+    world.until("Cluster", "main", rolled, "the Cluster is Ready with the new configuration", LONG)
     after = _pids(world)
     check(not set(before) & set(after) and None not in after,
           f"not all brokers were restarted: the process ids were {before} and are now {after}")
@@ -123,7 +123,7 @@ def test_rolls_halt_for_the_canary(world):
     halted = _pids(world)
     check(set(before) & set(halted),
           f"all brokers were restarted before the halt: the process ids were {before} and are now {halted}")
-    world.until("Cluster", "main", lambda c: silent_for(c) > first, "it has halted for some seconds more", LONG)
+    world.until("Cluster", "main", lambda c: silent_for(c) > first, "the rolling restart stays halted for several more seconds", LONG)
     equal(halted, _pids(world), "the process ids while the rolling restart is halted")
     _set_canary(world, None)
     world.ready("Cluster", "main", LONG)

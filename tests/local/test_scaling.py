@@ -42,7 +42,7 @@ def test_scaling_replicas_change(world):
     for replicas in (3, 2):
         world.write("copied.yaml", topic("copied", partitions=4, replicas=replicas))
         world.until("Topic", "copied", lambda t, n=replicas: t["status"].get("replicas") == n and condition(t).get("status") == "True",
-                    f"Ready with {replicas} replicas", LONG)
+                    f"the Cluster is Ready with {replicas} replicas", LONG)
         eventually(lambda n=replicas: [n] * 4 == [len(p) for p in replicas_of(world, "copied")], f"each partition has {replicas} replicas")
     world.write("copied.yaml", topic("copied", partitions=4, replicas=4))
     check("3 brokers" in world.not_ready("copied", "TooFewBrokers", LONG), "the condition does not name the number of brokers")

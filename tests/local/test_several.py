@@ -68,7 +68,7 @@ def test_several_rolling_restart(world):
         pods = world.objects("Pod")
         seen.append(sum(1 for p in pods if condition(p).get("status") == "True" and "deletionTimestamp" not in p["metadata"]))
         return ready_generation(cluster) == 2
-    world.until("Cluster", "main", rolled, "Ready with the new configuration", LONG)
+    world.until("Cluster", "main", rolled, "the Cluster is Ready with the new configuration", LONG)
     sent = producer.end()
     after = [world.broker_pid(broker=b) for b in range(3)]
     check(not set(before) & set(after) and None not in after,

@@ -121,7 +121,7 @@ def test_topic_owners_the_next_topic_adopts_and_retains(world):
     world.write("heir.yaml", _tenant("team", "heir", "orders", world.bootstrap))
     world.not_ready("heir", "ResourceConflict", LONG)
     world.delete("topics.yaml")
-    world.until("Topic", "heir", lambda t: "has been deleted" in condition(t)["message"], "it does not adopt without a request", LONG)
+    world.until("Topic", "heir", lambda t: "has been deleted" in condition(t)["message"], "the Topic reports the deleted owner instead of adopting the topic", LONG)
     _check_untouched(world, "orders")
     _remove(world, "heir")
     world.write("heir.yaml", _tenant("team", "heir", "orders", world.bootstrap))

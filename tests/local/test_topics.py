@@ -28,7 +28,7 @@ def test_topic_shrinking_is_refused(world):
     world.write("firm.yaml", topic("firm", partitions=3, topicName="Firm_Name"))
     world.ready("Topic", "firm")
     world.await_partitions("Firm_Name", 3)
-    for spec, words in (({"partitions": 2}, r"spec\.partitions: .*can't become fewer"), ({"topicName": "Other"}, r"topicName can't be changed"),
+    for spec, words in (({"partitions": 2}, r"spec\.partitions: .*cannot be decreased"), ({"topicName": "Other"}, r"topicName cannot be changed"),
                         ({"partitions": 0}, r"spec\.partitions: ")):
         since = len(world.operator.lines)
         world.write("firm.yaml", topic("firm", **{"partitions": 3, "topicName": "Firm_Name", **spec}))
@@ -41,7 +41,7 @@ def test_topic_bad_config(world):
     """A value that only the broker can reject causes a condition that names the key. The corrected Topic is created."""
     world.write("wrong.yaml", topic("wrong", config={"retention.ms": "soon"}))
     world.until("Topic", "wrong", lambda t: condition(t).get("status") == "False" and "retention.ms" in condition(t)["message"],
-                "it is not Ready, and the condition names the key")
+                "the Topic is not Ready, and the condition names the key")
     world.write("wrong.yaml", topic("wrong", config={"retention.ms": "60000"}))
     world.ready("Topic", "wrong")
 

@@ -35,7 +35,7 @@ def test_volumes_grow(world):
     before = _processes(world)
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("12Mi")))
     for name in CLAIMS:
-        world.until("PersistentVolumeClaim", name, lambda c: c["status"]["capacity"]["storage"] == "12Mi", "the new capacity", LONG)
+        world.until("PersistentVolumeClaim", name, lambda c: c["status"]["capacity"]["storage"] == "12Mi", "the claim has the new capacity", LONG)
     world.ready("Cluster", "main", LONG)
     world.said("GrowVolume PersistentVolumeClaim/data-main-2: it grows from 10Mi to 12Mi, as is asked", LONG)
     equal(before, _processes(world), "the process ids of the brokers")
@@ -49,7 +49,7 @@ def test_volumes_grow_when_full(world):
     line = "x" * 1000
     world.produce("ledger", [line] * 11_000)
     for name in CLAIMS:
-        claim = world.until("PersistentVolumeClaim", name, lambda c: _asks(c) == "15Mi", "a step of 25 %", LONG)
+        claim = world.until("PersistentVolumeClaim", name, lambda c: _asks(c) == "15Mi", "the claim grows by 25%", LONG)
         equal("12Mi", claim["metadata"]["annotations"]["dohle.dev/size"], "the annotation with the size in the spec")
         equal("15Mi", claim["metadata"]["annotations"]["dohle.dev/grown"], "the annotation with the grown size")
     check("more than 80 %: it grows from 12Mi to 15Mi, 18Mi at most" in world.event("main", "GrowVolume", LONG) or
@@ -63,7 +63,7 @@ def test_volumes_grow_when_full(world):
     equal(16_000, len(world.consume("ledger")), "the number of records")
     # The volumes keep their grown size after autoGrow is removed.
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("12Mi")))
-    world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("status") == "False", "not degraded any more", LONG)
+    world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("status") == "False", "the Cluster is no longer Degraded", LONG)
     equal(["18Mi"] * 3, [_asks(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "the requested sizes of the claims")
     equal(before, _processes(world), "the process ids of the brokers")
 

@@ -26,7 +26,7 @@ MEASURED_WITHIN_S = 5 + 2 * PATIENCE  # The operator measures lag and throughput
 def executable():
     path = pathlib.Path(os.environ.get("DOHLE_OPERATOR") or ROOT / "build/bin/dohle-operator")
     if not os.access(path, os.X_OK):
-        raise Failure(f"{path} is not there: build it first")
+        raise Failure(f"{path} does not exist. Build it first.")
     return path
 
 
@@ -71,7 +71,7 @@ class World:
 
     def start(self, *flags):
         self.operator = Child([executable(), "--local", self.directory, "--plain", "--metrics-port", "0", *flags], self.log)
-        self.operator.wait_for(lambda lines: any("metrics and health on" in line for line in lines), "it says that it runs", SOON)
+        self.operator.wait_for(lambda lines: any("metrics and health on" in line for line in lines), "the operator logs that it has started", SOON)
         return self
 
     def stop(self):
@@ -91,7 +91,7 @@ class World:
         """Waits for a line of the operator's output that matches, starting at the line `since`, and returns it."""
         def found(lines):
             return next((line for line in lines[since:] if re.search(pattern, line)), None)
-        return self.operator.wait_for(found, f"it says {pattern}", timeout_s)
+        return self.operator.wait_for(found, f"the operator logs a line that matches {pattern}", timeout_s)
 
     def close(self):
         self.cleanup.close()

@@ -51,7 +51,7 @@ TEST_F(PluginTest, FencesAndUnfences) {
   EXPECT_EQ(Annotation("dohle.dev/fence"), "0,2");
   EXPECT_EQ(Run({"unfence", "main", "0"}), "kafka/main: fenced brokers: 2\n");
   EXPECT_EQ(Run({"fence", "main", "all"}), "kafka/main: fenced brokers: *\n");
-  EXPECT_THAT(Run({"unfence", "main", "1"}), HasSubstr("unfence all"));
+  EXPECT_THAT(Run({"unfence", "main", "1"}), HasSubstr("Unfence all"));
   EXPECT_EQ(Run({"unfence", "main", "all"}), "kafka/main: fenced brokers: none\n");
   EXPECT_EQ(Annotation("dohle.dev/fence"), "");
 }

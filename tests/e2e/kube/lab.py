@@ -96,7 +96,7 @@ class Lab:
         Stops a running lab of the same name first.
         """
         if os.geteuid() != 0:
-            raise Failure("a Kubernetes with kubelets needs root")
+            raise Failure("running Kubernetes with kubelets requires root")
         binaries = programs()
         self.down()
         for part in ("images", "logs", "settings"):
