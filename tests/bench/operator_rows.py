@@ -52,7 +52,7 @@ def until(condition, timeout_s=300, interval_s=POLL_S):
     begin = time.monotonic()
     while not condition():
         if time.monotonic() - begin > timeout_s:
-            raise Failure(f"not within {timeout_s} s")
+            raise Failure(f"Timed out after {timeout_s} s.")
         time.sleep(interval_s)
     return time.monotonic() - begin
 

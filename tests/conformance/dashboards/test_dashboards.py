@@ -168,13 +168,13 @@ def test_metrics(prometheus):
             equal([], prometheus.query(name), f"the series of {name}, which the broker must not serve")
         elif not has_data(prometheus, expression_of(name, labels)):
             silent.append(expression_of(name, labels))
-    check(not silent, "no data for\n" + "\n".join(silent))
+    check(not silent, "these queries returned no data:\n" + "\n".join(silent))
 
 
 def test_queries(prometheus):
     """The typical panels in queries.txt have data."""
     silent = [line for line in lines_of("queries.txt") if not has_data(prometheus, line.removeprefix("> "), line.startswith("> "))]
-    check(not silent, "no data, or nothing above 0, for\n" + "\n".join(silent))
+    check(not silent, "these queries returned no value above 0:\n" + "\n".join(silent))
 
 
 # --- The operator, and the files in dashboards/
@@ -274,7 +274,7 @@ def test_boards(operator_prometheus):
                     found = {row[label] for row in prometheus.get("series", **{"match[]": chosen(series, choice)}) if label in row}
                     check(CHOICES["one"][variable["name"]] in found,
                           f"the variable ${variable['name']} of {path.stem} lacks the expected value and offers {found}")
-    check(not silent, "no data for\n" + "\n".join(silent))
+    check(not silent, "these queries returned no data:\n" + "\n".join(silent))
 
 
 def test_alerts(operator_prometheus):
@@ -290,7 +290,7 @@ def test_alerts(operator_prometheus):
             wrong.append(f"{rule['name']} has no data: {rule['query']}")
         names = set(re.findall(r"\b(?:up|(?:dohle|kafka|kubelet|process)_\w+)(?=[{\[) ]|$)", re.sub(r"(by|on) \(.*?\)|\{.*?\}", "", rule["query"])))
         prometheus.query(rule["query"])
-        wrong += [f"{rule['name']} asks for {name}, which isn't there" for name in names
+        wrong += [f"{rule['name']} queries the metric {name}, which does not exist" for name in names
                   if not name.startswith(FOREIGN) and not has_data(prometheus, name)]
         check(names, f"no metric name was found in the query of {rule['name']}: {rule['query']}")
     check(not wrong, "\n".join(wrong))

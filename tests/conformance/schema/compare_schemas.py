@@ -58,7 +58,7 @@ class Message:
 
     def add(self, path, **facts):
         if path in self.fields:
-            raise SystemExit(f"{self.where}: {path} is there twice")
+            raise SystemExit(f"{self.where}: {path} is defined twice")
         self.fields[path] = facts
 
 
@@ -115,7 +115,7 @@ def read_kafka(jar_directory):
             for entry in entries:
                 message = kafka_message(json.loads(without_comments(jar.read(entry).decode())), kinds, entry)
                 if message.name in messages:
-                    raise SystemExit(f"{entry}: a second {message.name}")
+                    raise SystemExit(f"{entry}: {message.name} is defined twice")
                 messages[message.name] = message
     return messages
 
@@ -145,7 +145,7 @@ def read_ours(schema_directory):
     for path in sorted(schema_directory.glob("*.schema")):
         message = parse_schema(path)
         if path.stem != snake_case(message.name):
-            raise SystemExit(f"{path.name} holds {message.name}")
+            raise SystemExit(f"{path.name} defines {message.name}, which does not match the file name")
         messages[message.name] = message
     return messages
 

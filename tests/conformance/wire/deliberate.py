@@ -46,7 +46,7 @@ _RANGE = re.compile(r'\{"apiKey": (\d+), "minVersion": \d+, "maxVersion": \d+\}(
 def _announced(line):
     """Removes the APIs and features that Dohle does not support from an ApiVersions response."""
     ranges = {match[1] for match in _RANGE.finditer(line)}
-    assert len(ranges) < 2 or _KEYS <= ranges, f"Apache doesn't announce {sorted(_KEYS - ranges)} either"
+    assert len(ranges) < 2 or _KEYS <= ranges, f"Apache Kafka does not announce {sorted(_KEYS - ranges)} either"
     line = _RANGE.sub(lambda match: "" if match[1] in _KEYS else match[0], line)
     line = _LEVEL.sub(lambda match: "" if match[1] in NOT_FINALIZED else match[0], line)
     return line.replace("}, ]", "}]")
@@ -66,7 +66,7 @@ def expected(scenario, lines):
                 line = _announced(line)
             for (name, begin), (found, instead, _) in ANSWERS.items():
                 if name == scenario and request.startswith(begin):
-                    assert re.search(found, line), f"Apache's answer to {begin} has no {found}"
+                    assert re.search(found, line), f"Apache Kafka's response to {begin} does not contain {found}"
                     line = re.sub(found, lambda _, instead=instead: instead, line, count=1)
         result.append(line)
     return result
@@ -77,5 +77,5 @@ def comparable(scenario, lines):
     if scenario != "describe_all_broker_configs":
         return lines
     own = [f"{{'name': '{name}'," for name in OWN_CONFIGS]
-    assert all(any(line.startswith(begin) for line in lines) for begin in own), "a config of our own is missing"
+    assert all(any(line.startswith(begin) for line in lines) for begin in own), "a Dohle-specific configuration key is missing"
     return [line for line in lines if not line.startswith(tuple(own))]

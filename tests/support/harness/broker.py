@@ -148,8 +148,8 @@ class Broker:
             time.sleep(0.02)
         if self.process.poll() is None:
             self.kill()
-            raise Failure(f"{self.name} does not answer {timeout_s} s after its start\n{self.log_tail()}")
-        raise Failure(f"{self.name} ended with code {self.process.returncode} at its start\n{self.log_tail()}")
+            raise Failure(f"{self.name} did not respond within {timeout_s} s of starting\n{self.log_tail()}")
+        raise Failure(f"{self.name} ended with code {self.process.returncode} during startup\n{self.log_tail()}")
 
     def stop(self, timeout_s=60):
         """Sends SIGTERM and waits for the broker to exit. Raises Failure unless it exits cleanly in time."""
@@ -221,7 +221,7 @@ class Dohle(Broker):
     def _executable(self):
         path = os.environ.get("DOHLE_BROKER") or packages.ROOT / "build/bin/dohle-broker"
         if not os.access(path, os.X_OK):
-            raise Failure(f"{path} is not there: build it first")
+            raise Failure(f"{path} does not exist. Build it first.")
         return str(path)
 
     def format(self, properties, *words):

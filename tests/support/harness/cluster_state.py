@@ -48,7 +48,7 @@ class ClusterState:
     def _serving(self):
         node = next((node for node in self._cluster.brokers() if node.serves()), None)
         if node is None:
-            raise Failure("no broker serves")
+            raise Failure("no broker is serving requests")
         return node
 
     def metadata(self, topics=None, node=None):
@@ -88,7 +88,7 @@ class ClusterState:
             for name, partitions in self.topics(list(topics) or None, node).items():
                 for index, p in partitions.items():
                     if p.leader < 0 or sorted(p.isr) != sorted(p.replicas) or p.offline:
-                        raise Failure(f"{name}-{index} in the eyes of node {node.node_id}: {p}")
+                        raise Failure(f"{name}-{index} as reported by node {node.node_id}: {p}")
         return True
 
     def quorum(self):

@@ -51,12 +51,12 @@ class Stream:
         try:
             self.child.wait_for(lambda _: not missing(), f"progress {what}", timeout_s)
         except Failure as failure:
-            raise Failure(f"{self.name}: no progress {what}: wanted {wanted}, is {missing()}\n{failure}") from None
+            raise Failure(f"{self.name}: no progress {what}: expected {wanted}, got {missing()}\n{failure}") from None
 
     def drain(self, timeout_s=120):
         """Stops producing, and waits until every record has been acknowledged or rejected."""
         self.child.send("drain")
-        self.child.wait_for(lambda _: self.count("drained"), f"{self.name}: a verdict for everything sent", timeout_s)
+        self.child.wait_for(lambda _: self.count("drained"), f"{self.name}: every sent record is acknowledged or has failed", timeout_s)
 
     def end(self, timeout_s=60):
         self.child.process.stdin.close()
@@ -122,7 +122,7 @@ def _check_acknowledged(stream, at):
     there = {(partition, value) for (partition, _), value in at.items()}
     lost = [ack for ack in stream.acks()
             if ((ack.partition, ack.value) not in there if ack.offset < 0 else at.get((ack.partition, ack.offset)) != ack.value)]
-    check(not lost, f"{stream.name}: {len(lost)} of {len(stream.acks())} acknowledged records are not where they were put, the first: "
+    check(not lost, f"{stream.name}: {len(lost)} of {len(stream.acks())} acknowledged records are missing from their offsets, starting with: "
                     + "; ".join(f"{a.value} in partition {a.partition} at {a.offset}: {at.get((a.partition, a.offset))}" for a in lost[:5]))
 
 
@@ -148,9 +148,9 @@ def _check_reads(stream, logs, at):
             committed[p] = o
         elif words[0] == "read":
             p, o = int(words[1]), int(words[2])
-            check(at.get((p, o)) == words[3], f"{stream.name}: read {words[3]} in partition {p} at {o}, there is {at.get((p, o))}")
+            check(at.get((p, o)) == words[3], f"{stream.name}: read {words[3]} in partition {p} at {o}, but the log contains {at.get((p, o))}")
             check(o <= following.get(p, 0), f"{stream.name}: partition {p} was read up to {following.get(p, 0)}, then at {o}")
             check(o >= committed.get(p, 0), f"{stream.name}: partition {p} was committed at {committed.get(p)}, then read again at {o}")
             following[p] = o + 1
     ends = {p: found[-1][0] + 1 for p, found in logs.items() if found}
-    equal(ends, following, f"{stream.name}: read to the end")
+    equal(ends, following, f"{stream.name}: the offsets that the consumer reached")

@@ -47,15 +47,15 @@ class HistoryTest(unittest.TestCase):
         history.check_history([stream(GOOD)], {**LOGS, 1: [(0, "p-1")]})
 
     def test_lost(self):
-        self.fails("1 of 3 acknowledged records are not where they were put", logs={0: [(0, "p-0")], 1: [(0, "p-1")]})
+        self.fails("1 of 3 acknowledged records are missing from their offsets", logs={0: [(0, "p-0")], 1: [(0, "p-1")]})
 
     def test_lost_without_an_offset(self):
         text = GOOD.replace("acked 0 1 p-2", "acked 0 -1 p-2")
         history.check_history([stream(text)], LOGS)
-        self.fails("1 of 3 acknowledged records are not where they were put", text, {0: [(0, "p-0"), (1, "p-3")], 1: [(0, "p-1")]})
+        self.fails("1 of 3 acknowledged records are missing from their offsets", text, {0: [(0, "p-0"), (1, "p-3")], 1: [(0, "p-1")]})
 
     def test_another_in_its_place(self):
-        self.fails("acknowledged records are not where", logs={0: [(0, "p-0"), (1, "p-3")], 1: [(0, "p-1")]})
+        self.fails("acknowledged records are missing", logs={0: [(0, "p-0"), (1, "p-3")], 1: [(0, "p-1")]})
 
     def test_doubled(self):
         doubled = {0: [(0, "p-0"), (1, "p-2"), (2, "p-2")], 1: [(0, "p-1")]}
@@ -80,7 +80,7 @@ class HistoryTest(unittest.TestCase):
 
     def test_left_out(self):
         self.fails("was read up to 0, then at 1", GOOD.replace("read 0 0 p-0\n", ""))
-        self.fails("read to the end", GOOD.replace("read 0 1 p-2\ncommitted 0 2\n", ""))
+        self.fails("the offsets that the consumer reached", GOOD.replace("read 0 1 p-2\ncommitted 0 2\n", ""))
 
     def test_consumer_was_reset(self):
         self.fails("was committed at 2, then read again at 0", GOOD.replace("ended", "read 0 0 p-0\nended"))

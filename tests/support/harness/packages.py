@@ -36,7 +36,7 @@ def _fetch(argv, what, env=None, cwd=None):
     try:
         run(argv, timeout_s=900, env=env, cwd=cwd)
     except (Failure, OSError) as error:
-        raise Failure(f"{what} can't be fetched: {error}") from None
+        raise Failure(f"{what} cannot be downloaded: {error}") from None
 
 
 def made_once(name, key, make):
@@ -61,7 +61,7 @@ def kafka_jars():
     code, out, err = run([ROOT / "tests/support/kafka_jars.sh", "--dir"], timeout_s=900, check=False,
                          env={**os.environ, "DOHLE_KAFKA_VERSION": KAFKA_VERSION, "DOHLE_CACHE": str(CACHE)})
     if code != 0:
-        raise Failure(f"Apache Kafka {KAFKA_VERSION} can't be fetched: {err}")
+        raise Failure(f"Apache Kafka {KAFKA_VERSION} cannot be downloaded: {err}")
     return pathlib.Path(out.strip())
 
 

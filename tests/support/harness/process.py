@@ -36,7 +36,7 @@ def run(argv, timeout_s=120, stdin=None, env=None, cwd=None, check=True):
     except subprocess.TimeoutExpired:
         process.kill()
         out, err = process.communicate()
-        raise Failure(f"{_short(argv)}: no end within {timeout_s} s\n{_tail(out)}\n{_tail(err)}") from None
+        raise Failure(f"{_short(argv)} did not exit within {timeout_s} s\n{_tail(out)}\n{_tail(err)}") from None
     if check and process.returncode != 0:
         raise Failure(f"{_short(argv)}: exit code {process.returncode}\n{_tail(out)}\n{_tail(err)}")
     return process.returncode, out, err
@@ -91,7 +91,7 @@ class Child:
             except queue.Empty:
                 meanwhile()
                 if time.monotonic() > end:
-                    raise Failure(f"{_short(self.argv)}: silent for {timeout_s} s\n{self.log_tail()}") from None
+                    raise Failure(f"{_short(self.argv)} printed nothing for {timeout_s} s\n{self.log_tail()}") from None
         if line is None:
             self._queue.put(None)
         return line
@@ -110,9 +110,9 @@ class Child:
             if value:
                 return value
             if ended:
-                raise Failure(f"{_short(self.argv)} ended before: {what}\n{self.output_tail()}\n{self.log_tail()}")
+                raise Failure(f"{_short(self.argv)} exited while the test was waiting for this condition: {what}\n{self.output_tail()}\n{self.log_tail()}")
             if time.monotonic() > end:
-                raise Failure(f"{_short(self.argv)}: not within {timeout_s} s: {what}\n{self.output_tail()}\n{self.log_tail()}")
+                raise Failure(f"{_short(self.argv)}: timed out after {timeout_s} s waiting for this condition: {what}\n{self.output_tail()}\n{self.log_tail()}")
             time.sleep(0.02)
 
     def finish(self, timeout_s=60):
@@ -122,7 +122,7 @@ class Child:
             code = self.process.wait(timeout_s)
         except subprocess.TimeoutExpired:
             self.kill()
-            raise Failure(f"{_short(self.argv)}: no end within {timeout_s} s\n{self.output_tail()}\n{self.log_tail()}") from None
+            raise Failure(f"{_short(self.argv)} did not exit within {timeout_s} s\n{self.output_tail()}\n{self.log_tail()}") from None
         self._reader.join(5)
         self._log.close()
         return code

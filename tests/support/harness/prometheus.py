@@ -107,7 +107,7 @@ class Prometheus:
         eventually(lambda: self.process.poll() is not None or self._ready(), "Prometheus is ready", timeout_s)
         if self.process.poll() is None:
             return self
-        raise Failure(f"Prometheus doesn't start\n{self._log_path.read_text(errors='replace')[-3000:]}")
+        raise Failure(f"Prometheus did not start\n{self._log_path.read_text(errors='replace')[-3000:]}")
 
     def stop(self):
         if self.process is not None and self.process.poll() is None:

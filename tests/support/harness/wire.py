@@ -116,7 +116,7 @@ class Field:
         compact = self.flexible(version)
         if value is None:
             if not self.nullable(version):
-                raise ValueError(f"{self.name} can't be null in version {version}")
+                raise ValueError(f"{self.name} cannot be null in version {version}")
             if self.struct and not self.array:
                 return b"\xff"
             if compact:

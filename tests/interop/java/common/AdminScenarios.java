@@ -84,7 +84,7 @@ final class AdminScenarios {
     Uuid id = result.topicId(topic).get();
     Check.equal(3, result.numPartitions(topic).get(), "partitions");
     Check.equal(1, result.replicationFactor(topic).get(), "replication factor");
-    Check.equal("compact", result.config(topic).get().get("cleanup.policy").value(), "config in the answer");
+    Check.equal("compact", result.config(topic).get().get("cleanup.policy").value(), "config in the response");
     TopicDescription description = context.admin().describeTopics(List.of(topic)).allTopicNames().get().get(topic);
     Check.equal(id, description.topicId(), "topic id");
     Check.that(!description.isInternal(), "internal");
@@ -94,15 +94,15 @@ final class AdminScenarios {
       Check.equal(1, partition.replicas().size(), "replicas");
       Check.equal(1, partition.isr().size(), "isr");
     }
-    Check.equal(topic, context.admin().describeTopics(TopicCollection.ofTopicIds(List.of(id))).allTopicIds().get().get(id).name(), "name by id");
+    Check.equal(topic, context.admin().describeTopics(TopicCollection.ofTopicIds(List.of(id))).allTopicIds().get().get(id).name(), "name of the topic described by id");
     Check.fails(UnknownTopicIdException.class,
         () -> context.admin().describeTopics(TopicCollection.ofTopicIds(List.of(Uuid.randomUuid()))).allTopicIds().get(), "unknown id");
     Check.equal(id, context.admin().listTopics().namesToListings().get().get(topic).topicId(), "id in the list");
-    Check.fails(TopicExistsException.class, () -> context.admin().createTopics(List.of(new NewTopic(topic, 1, (short) 1))).all().get(), "twice");
+    Check.fails(TopicExistsException.class, () -> context.admin().createTopics(List.of(new NewTopic(topic, 1, (short) 1))).all().get(), "creating the topic twice");
     context.admin().deleteTopics(TopicCollection.ofTopicIds(List.of(id))).all().get();
     Check.fails(UnknownTopicOrPartitionException.class, () -> context.admin().describeTopics(List.of(topic)).allTopicNames().get(), "after deletion");
     Check.fails(UnknownTopicOrPartitionException.class, () -> context.admin().deleteTopics(List.of(topic)).all().get(), "deleted twice");
-    Check.that(!context.admin().listTopics().names().get().contains(topic), "the list after deletion");
+    Check.that(!context.admin().listTopics().names().get().contains(topic), "the deleted topic is still listed");
   }
 
   private static void createRefusals(Context context) throws Exception {
@@ -117,14 +117,14 @@ final class AdminScenarios {
         List.of(new NewTopic(topic, 1, (short) 1).configs(Map.of("retention.ms", "soon")))).all().get(), "config value");
     Check.fails(InvalidConfigurationException.class, () -> admin.createTopics(
         List.of(new NewTopic(topic, 1, (short) 1).configs(Map.of("no.such.config", "1")))).all().get(), "config name");
-    Check.that(!admin.listTopics().names().get().contains(topic), "a refused topic is there");
+    Check.that(!admin.listTopics().names().get().contains(topic), "a rejected topic was created");
     // In a single request, one topic is rejected and the other is created.
     String good = context.name("good");
     Map<String, KafkaFuture<Void>> values = admin.createTopics(
         List.of(new NewTopic(topic, -2, (short) 1), new NewTopic(good, 1, (short) 1))).values();
     values.get(good).get();
     Check.fails(InvalidPartitionsException.class, () -> values.get(topic).get(), "-2 partitions");
-    Check.that(admin.listTopics().names().get().contains(good), "the good one is not there");
+    Check.that(admin.listTopics().names().get().contains(good), "the valid topic was not created");
   }
 
   private static void validateOnly(Context context) throws Exception {
@@ -132,7 +132,7 @@ final class AdminScenarios {
     var options = new CreateTopicsOptions().validateOnly(true);
     CreateTopicsResult result = context.admin().createTopics(List.of(new NewTopic(topic, 4, (short) 1)), options);
     Check.equal(4, result.numPartitions(topic).get(), "partitions");
-    Check.that(!context.admin().listTopics().names().get().contains(topic), "it was made");
+    Check.that(!context.admin().listTopics().names().get().contains(topic), "validateOnly created the topic");
     Check.fails(InvalidReplicationFactorException.class,
         () -> context.admin().createTopics(List.of(new NewTopic(topic, 4, (short) 2)), options).all().get(), "refusal");
   }
@@ -150,7 +150,7 @@ final class AdminScenarios {
     context.fill(topic, 0, 10, "old");
     Uuid before = context.admin().describeTopics(List.of(topic)).allTopicNames().get().get(topic).topicId();
     context.admin().deleteTopics(List.of(topic)).all().get();
-    Check.eventually("it can be made again", () -> {
+    Check.eventually("the topic can be recreated", () -> {
       try {
         context.admin().createTopics(List.of(new NewTopic(topic, 2, (short) 1))).all().get();
         return true;
@@ -158,7 +158,7 @@ final class AdminScenarios {
         return false;
       }
     });
-    Check.that(!before.equals(context.admin().describeTopics(List.of(topic)).allTopicNames().get().get(topic).topicId()), "the same topic id");
+    Check.that(!before.equals(context.admin().describeTopics(List.of(topic)).allTopicNames().get().get(topic).topicId()), "the recreated topic has the old id");
     Check.equal(0, context.readAll(topic).size(), "old records");
     Check.equal(0L, context.fill(topic, 0, 1, "new").get(0).offset(), "first offset");
     Check.equal(List.of("new-0"), Context.valuesOf(context.readAll(topic)), "values");
@@ -237,24 +237,24 @@ final class AdminScenarios {
     }, "unknown topic");
     Check.fails(UnknownTopicOrPartitionException.class, () -> context.admin().describeConfigs(
         List.of(new ConfigResource(ConfigResource.Type.TOPIC, context.name("none")))).all().get(), "describe an unknown topic");
-    Check.equal("604800000", entry(context, resource, "retention.ms").value(), "value after the refusals");
+    Check.equal("604800000", entry(context, resource, "retention.ms").value(), "value after the rejected changes");
   }
 
   private static void brokerConfigs(Context context) throws Exception {
     ConfigResource broker = new ConfigResource(ConfigResource.Type.BROKER, "1");
     Check.equal("1", entry(context, broker, "node.id").value(), "node.id");
     Check.equal(ConfigEntry.ConfigSource.STATIC_BROKER_CONFIG, entry(context, broker, "node.id").source(), "source of node.id");
-    Check.that(entry(context, broker, "node.id").isReadOnly(), "node.id is read-only");
+    Check.that(entry(context, broker, "node.id").isReadOnly(), "node.id is not read-only");
     Check.equal("3", entry(context, broker, "offsets.topic.num.partitions").value(), "offsets.topic.num.partitions");
     Check.equal(ConfigEntry.ConfigSource.DEFAULT_CONFIG, entry(context, broker, "num.network.threads").source(), "source of a default");
     alter(context, broker, "log.cleaner.threads", "2", AlterConfigOp.OpType.SET);
     Check.eventually("log.cleaner.threads", () -> entry(context, broker, "log.cleaner.threads").value().equals("2"));
     Check.equal(ConfigEntry.ConfigSource.DYNAMIC_BROKER_CONFIG, entry(context, broker, "log.cleaner.threads").source(), "source");
     alter(context, broker, "log.cleaner.threads", "", AlterConfigOp.OpType.DELETE);
-    Check.eventually("its default", () -> entry(context, broker, "log.cleaner.threads").value().equals("1"));
+    Check.eventually("log.cleaner.threads returns to its default", () -> entry(context, broker, "log.cleaner.threads").value().equals("1"));
     ConfigResource all = new ConfigResource(ConfigResource.Type.BROKER, "");
     alter(context, all, "log.cleaner.dedupe.buffer.size", "134217729", AlterConfigOp.OpType.SET);
-    Check.eventually("the cluster-wide default", () -> {
+    Check.eventually("the cluster-wide default applies", () -> {
       ConfigEntry entry = entry(context, broker, "log.cleaner.dedupe.buffer.size");
       return entry.value().equals("134217729") && entry.source() == ConfigEntry.ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG;
     });
@@ -273,11 +273,11 @@ final class AdminScenarios {
     TopicPartition p1 = new TopicPartition(topic, 1);
     var result = context.admin().deleteRecords(Map.of(p0, RecordsToDelete.beforeOffset(40), p1, RecordsToDelete.beforeOffset(-1)));
     Check.equal(40L, result.lowWatermarks().get(p0).get().lowWatermark(), "low watermark");
-    Check.equal(10L, result.lowWatermarks().get(p1).get().lowWatermark(), "low watermark, all deleted");
-    Check.equal(Context.values("v", 40, 100), Context.valuesOf(context.readAll(topic)), "what is left");
+    Check.equal(10L, result.lowWatermarks().get(p1).get().lowWatermark(), "low watermark after deleting all records");
+    Check.equal(Context.values("v", 40, 100), Context.valuesOf(context.readAll(topic)), "remaining records");
     Check.fails(OffsetOutOfRangeException.class,
-        () -> context.admin().deleteRecords(Map.of(p0, RecordsToDelete.beforeOffset(101))).all().get(), "behind the end");
-    Check.equal(40L, context.admin().deleteRecords(Map.of(p0, RecordsToDelete.beforeOffset(3))).lowWatermarks().get(p0).get().lowWatermark(), "before the start");
+        () -> context.admin().deleteRecords(Map.of(p0, RecordsToDelete.beforeOffset(101))).all().get(), "deleting beyond the end offset");
+    Check.equal(40L, context.admin().deleteRecords(Map.of(p0, RecordsToDelete.beforeOffset(3))).lowWatermarks().get(p0).get().lowWatermark(), "low watermark after deleting below the start offset");
   }
 
   private static void groups(Context context) throws Exception {
@@ -298,12 +298,12 @@ final class AdminScenarios {
     Check.equal("the-client", member.clientId(), "client id");
     Check.that(member.host().startsWith("/"), "host " + member.host());
     Check.equal(Set.of(new TopicPartition(topic, 0), new TopicPartition(topic, 1)), member.assignment().topicPartitions(), "assignment");
-    Check.that(Compatible.groupIds(admin).contains(group), "it is listed");
-    Check.fails(GroupNotEmptyException.class, () -> admin.deleteConsumerGroups(List.of(group)).all().get(), "delete while it has members");
+    Check.that(Compatible.groupIds(admin).contains(group), "the group is not listed");
+    Check.fails(GroupNotEmptyException.class, () -> admin.deleteConsumerGroups(List.of(group)).all().get(), "deleting a group that has members");
     consumer.close();
-    Check.eventually("it is empty", () -> Compatible.state(admin.describeConsumerGroups(List.of(group)).all().get().get(group)).equals("EMPTY"));
+    Check.eventually("the group is empty", () -> Compatible.state(admin.describeConsumerGroups(List.of(group)).all().get().get(group)).equals("EMPTY"));
     admin.deleteConsumerGroups(List.of(group)).all().get();
-    Check.that(!Compatible.groupIds(admin).contains(group), "it is listed after its deletion");
+    Check.that(!Compatible.groupIds(admin).contains(group), "the deleted group is still listed");
     Check.fails(GroupIdNotFoundException.class, () -> admin.deleteConsumerGroups(List.of(group)).all().get(), "delete twice");
     Check.equal(Map.of(), admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get(), "offsets after deletion");
   }
@@ -320,13 +320,13 @@ final class AdminScenarios {
         new HashMap<>(admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get()), "offsets");
     KafkaConsumer<String, String> consumer = context.consumer(group);
     consumer.subscribe(List.of(topic));
-    Check.equal(Context.values("v", 4, 10), Context.valuesOf(Context.take(consumer, 6)), "from the altered offset on");
+    Check.equal(Context.values("v", 4, 10), Context.valuesOf(Context.take(consumer, 6)), "records from the altered offset");
     Check.fails(org.apache.kafka.common.errors.UnknownMemberIdException.class,
-        () -> admin.alterConsumerGroupOffsets(group, Map.of(p0, new OffsetAndMetadata(1))).all().get(), "alter while it has members");
+        () -> admin.alterConsumerGroupOffsets(group, Map.of(p0, new OffsetAndMetadata(1))).all().get(), "altering the offsets of a group that has members");
     Check.fails(org.apache.kafka.common.errors.GroupSubscribedToTopicException.class,
         () -> admin.deleteConsumerGroupOffsets(group, Set.of(p0)).all().get(), "delete offsets of a subscribed topic");
     consumer.close();
-    Check.eventually("it is empty", () -> admin.describeConsumerGroups(List.of(group)).all().get().get(group).members().isEmpty());
+    Check.eventually("the group is empty", () -> admin.describeConsumerGroups(List.of(group)).all().get().get(group).members().isEmpty());
     admin.deleteConsumerGroupOffsets(group, Set.of(p0)).all().get();
     Check.equal(Set.of(p1), admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get().keySet(), "offsets left");
   }
@@ -338,7 +338,7 @@ final class AdminScenarios {
     Check.equal(1, dirs.size(), "log dirs");
     var dir = dirs.values().iterator().next();
     Check.that(dir.error() == null, "error " + dir.error());
-    Check.that(dir.totalBytes().getAsLong() > dir.usableBytes().getAsLong() && dir.usableBytes().getAsLong() > 0, "bytes of the volume");
+    Check.that(dir.totalBytes().getAsLong() > dir.usableBytes().getAsLong() && dir.usableBytes().getAsLong() > 0, "the total and usable bytes of the volume are implausible");
     var replica = dir.replicaInfos().get(new TopicPartition(topic, 0));
     Check.that(replica.size() > 500 && replica.size() < 20_000, "size " + replica.size());
     Check.equal(0L, replica.offsetLag(), "lag");
@@ -357,7 +357,7 @@ final class AdminScenarios {
     Check.equal(1, node.id(), "node id");
     Check.equal(context.bootstrap(), node.host() + ":" + node.port(), "address");
     Check.equal(1, cluster.controller().get().id(), "controller");
-    Check.equal(null, cluster.authorizedOperations().get(), "operations, not asked for");
+    Check.equal(null, cluster.authorizedOperations().get(), "authorized operations when they were not requested");
   }
 
   private static void producers(Context context) throws Exception {
@@ -428,14 +428,14 @@ final class AdminScenarios {
     Check.equal(Set.of(1), quorum.nodes().keySet(), "nodes with endpoints");
     long first = quorum.highWatermark();
     context.topic(1);
-    Check.that(context.admin().describeMetadataQuorum().quorumInfo().get().highWatermark() > first, "the high watermark stands");
+    Check.that(context.admin().describeMetadataQuorum().quorumInfo().get().highWatermark() > first, "the high watermark did not advance");
   }
 
   private static void listOffsets(Context context) throws Exception {
     String topic = context.topic(1);
     TopicPartition partition = new TopicPartition(topic, 0);
     long base = System.currentTimeMillis() - 50_000;
-    Check.equal(-1L, offset(context, partition, OffsetSpec.maxTimestamp()).offset(), "max timestamp of nothing");
+    Check.equal(-1L, offset(context, partition, OffsetSpec.maxTimestamp()).offset(), "offset of the max timestamp in an empty partition");
     try (KafkaProducer<String, String> producer = context.producer()) {
       for (long t : new long[] {0, 300, 100, 200}) producer.send(new ProducerRecord<>(topic, 0, base + t, null, "v")).get();
     }
@@ -443,8 +443,8 @@ final class AdminScenarios {
     Check.equal(4L, offset(context, partition, OffsetSpec.latest()).offset(), "latest");
     Check.equal(1L, offset(context, partition, OffsetSpec.maxTimestamp()).offset(), "max timestamp");
     Check.equal(base + 300, offset(context, partition, OffsetSpec.maxTimestamp()).timestamp(), "max timestamp");
-    Check.equal(1L, offset(context, partition, OffsetSpec.forTimestamp(base + 1)).offset(), "for a timestamp");
-    Check.equal(-1L, offset(context, partition, OffsetSpec.forTimestamp(base + 1000)).offset(), "after the last");
+    Check.equal(1L, offset(context, partition, OffsetSpec.forTimestamp(base + 1)).offset(), "offset for a timestamp");
+    Check.equal(-1L, offset(context, partition, OffsetSpec.forTimestamp(base + 1000)).offset(), "offset for a timestamp after the last record");
     Check.equal(0L, offset(context, partition, OffsetSpec.earliestLocal()).offset(), "earliest local");
     Check.equal(-1L, offset(context, partition, OffsetSpec.latestTiered()).offset(), "latest tiered");
   }
@@ -463,7 +463,7 @@ final class AdminScenarios {
       var description = context.admin().describeTransactions(List.of(id)).description(id).get();
       Check.equal("ONGOING", description.state().name(), "state");
       Check.equal(Set.of(new TopicPartition(topic, 0)), description.topicPartitions(), "partitions");
-      Check.that(context.admin().listTransactions().all().get().stream().anyMatch(t -> t.transactionalId().equals(id)), "it is listed");
+      Check.that(context.admin().listTransactions().all().get().stream().anyMatch(t -> t.transactionalId().equals(id)), "the transaction is not listed");
       producer.commitTransaction();
       Check.eventually("committed", () -> context.admin().describeTransactions(List.of(id)).description(id).get().state().name().equals("COMPLETE_COMMIT"));
     }
@@ -480,7 +480,7 @@ final class AdminScenarios {
     Check.fails(org.apache.kafka.common.errors.InvalidReplicaAssignmentException.class, () -> admin.alterPartitionReassignments(
         Map.of(partition, Optional.of(new org.apache.kafka.clients.admin.NewPartitionReassignment(List.of(9))))).all().get(), "unknown broker");
     Check.fails(org.apache.kafka.common.errors.NoReassignmentInProgressException.class,
-        () -> admin.alterPartitionReassignments(Map.of(partition, Optional.empty())).all().get(), "cancel what is not under way");
+        () -> admin.alterPartitionReassignments(Map.of(partition, Optional.empty())).all().get(), "cancelling a reassignment that is not in progress");
   }
 
   private static void quotas(Context context) throws Exception {

@@ -54,7 +54,7 @@ final class Check {
   static void eventually(String what, long timeoutMs, Callable<Boolean> condition) throws Exception {
     long end = System.currentTimeMillis() + (long) (timeoutMs * PATIENCE);
     while (!condition.call()) {
-      if (System.currentTimeMillis() > end) throw new Failed("not within " + (long) (timeoutMs * PATIENCE) + " ms: " + what);
+      if (System.currentTimeMillis() > end) throw new Failed("timed out after " + (long) (timeoutMs * PATIENCE) + " ms waiting for this condition: " + what);
       Thread.sleep(20);
     }
   }

@@ -50,7 +50,7 @@ final class ConsumerScenarios {
       }
       consumer.seekToEnd(List.of(partition));
       Check.equal(100L, consumer.position(partition), "position at the end");
-      Check.that(consumer.poll(Duration.ofMillis(200)).isEmpty(), "records at the end");
+      Check.that(consumer.poll(Duration.ofMillis(200)).isEmpty(), "a poll at the end offset returned records");
       consumer.seekToBeginning(List.of(partition));
       Check.equal("v-0", next(consumer).value(), "first value");
     }
@@ -81,7 +81,7 @@ final class ConsumerScenarios {
         Check.equal(0, found.leaderEpoch().get(), "leader epoch");
       }
       Map<TopicPartition, OffsetAndTimestamp> none = consumer.offsetsForTimes(Map.of(p0, base + 9901, p1, base));
-      Check.equal(null, none.get(p0), "after the last");
+      Check.equal(null, none.get(p0), "offset for a timestamp after the last record");
       Check.equal(null, none.get(p1), "empty partition");
     }
   }
@@ -121,7 +121,7 @@ final class ConsumerScenarios {
       consumer.pause(List.of(p0));
       Check.equal(Set.of(p0), consumer.paused(), "paused");
       Check.equal(Context.values("b", 0, 20), Context.valuesOf(Context.take(consumer, 20)), "while partition 0 is paused");
-      Check.that(consumer.poll(Duration.ofMillis(200)).isEmpty(), "records of a paused partition");
+      Check.that(consumer.poll(Duration.ofMillis(200)).isEmpty(), "a poll returned records of a paused partition");
       consumer.resume(List.of(p0));
       Check.equal(Context.values("a", 0, 20), Context.valuesOf(Context.take(consumer, 20)), "after resume");
     }
@@ -182,7 +182,7 @@ final class ConsumerScenarios {
           for (int i = 0; i < 100; i++) consumer.poll(Duration.ofMillis(200));
           return "nothing thrown";
         }, "offset " + offset);
-        Check.equal(Map.of(partition, offset), thrown.offsetOutOfRangePartitions(), "what is out of range");
+        Check.equal(Map.of(partition, offset), thrown.offsetOutOfRangePartitions(), "partitions that are out of range");
       }
     }
     try (KafkaConsumer<String, String> consumer = context.consumer(null, "auto.offset.reset", "earliest")) {
@@ -231,23 +231,23 @@ final class ConsumerScenarios {
     String group = context.name("g");
     try (KafkaConsumer<String, String> consumer = context.consumer(group)) {
       consumer.assign(List.of(p0, p1));
-      Check.equal(null, consumer.committed(Set.of(p0)).get(p0), "committed before any commit");
+      Check.equal(null, consumer.committed(Set.of(p0)).get(p0), "committed offset before the first commit");
       consumer.commitSync(Map.of(p0, new OffsetAndMetadata(7, java.util.Optional.of(0), "a note"), p1, new OffsetAndMetadata(0)));
       Map<TopicPartition, OffsetAndMetadata> committed = consumer.committed(Set.of(p0, p1));
-      Check.equal(new OffsetAndMetadata(7, java.util.Optional.of(0), "a note"), committed.get(p0), "committed of partition 0");
-      Check.equal(new OffsetAndMetadata(0), committed.get(p1), "committed of partition 1");
+      Check.equal(new OffsetAndMetadata(7, java.util.Optional.of(0), "a note"), committed.get(p0), "committed offset of partition 0");
+      Check.equal(new OffsetAndMetadata(0), committed.get(p1), "committed offset of partition 1");
       // The broker accepts a commit that moves the offset backwards.
       consumer.commitSync(Map.of(p0, new OffsetAndMetadata(3)));
-      Check.equal(new OffsetAndMetadata(3), consumer.committed(Set.of(p0)).get(p0), "committed after going back");
+      Check.equal(new OffsetAndMetadata(3), consumer.committed(Set.of(p0)).get(p0), "committed offset after committing a lower one");
       Check.fails(org.apache.kafka.common.errors.OffsetMetadataTooLarge.class, () -> {
         consumer.commitSync(Map.of(p0, new OffsetAndMetadata(4, "x".repeat(5000))));
         return "committed";
       }, "metadata of 5,000 bytes");
-      Check.equal(new OffsetAndMetadata(3), consumer.committed(Set.of(p0)).get(p0), "committed after a refused commit");
+      Check.equal(new OffsetAndMetadata(3), consumer.committed(Set.of(p0)).get(p0), "committed offset after a rejected commit");
     }
     try (KafkaConsumer<String, String> consumer = context.consumer(group)) {
       consumer.assign(List.of(p0));
-      Check.equal(Context.values("v", 3, 10), Context.valuesOf(Context.take(consumer, 7)), "from the committed offset on");
+      Check.equal(Context.values("v", 3, 10), Context.valuesOf(Context.take(consumer, 7)), "records from the committed offset");
     }
   }
 
@@ -271,19 +271,19 @@ final class ConsumerScenarios {
     String made = context.name("made");
     String notMade = context.name("not-made");
     try (KafkaConsumer<String, String> consumer = context.consumer(null)) {
-      Check.eventually("a topic made by asking for it", () -> consumer.partitionsFor(made).size() == 1);
+      Check.eventually("the metadata request creates the topic", () -> consumer.partitionsFor(made).size() == 1);
     }
     try (KafkaConsumer<String, String> consumer = context.consumer(null, "allow.auto.create.topics", "false", "default.api.timeout.ms", "1500")) {
       try {
         List<?> partitions = consumer.partitionsFor(notMade);
-        Check.that(partitions == null || partitions.isEmpty(), "partitions of a topic that is not there: " + partitions);
+        Check.that(partitions == null || partitions.isEmpty(), "a nonexistent topic has partitions: " + partitions);
       } catch (TimeoutException | org.apache.kafka.common.errors.UnknownTopicOrPartitionException e) {
         // The client versions report a missing topic in different ways.
       }
     }
     Set<String> names = context.admin().listTopics().names().get();
-    Check.that(names.contains(made), made + " is there");
-    Check.that(!names.contains(notMade), notMade + " is not there");
+    Check.that(names.contains(made), made + " was not created");
+    Check.that(!names.contains(notMade), notMade + " was created unexpectedly");
   }
 
   private static void manyPartitions(Context context) throws Exception {

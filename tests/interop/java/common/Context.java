@@ -72,7 +72,7 @@ final class Context implements AutoCloseable {
       System.out.flush();
     }
     String answer = shared.answers.readLine();
-    Check.equal("done", answer, "the runner's answer to " + verb);
+    Check.equal("done", answer, "the runner's response to " + verb);
   }
 
   /** Returns a name that no other scenario and no other client version uses. */
@@ -100,7 +100,7 @@ final class Context implements AutoCloseable {
   void awaitLeaders(String topic, int partitions) throws Exception {
     Map<TopicPartition, OffsetSpec> all = new HashMap<>();
     for (int p = 0; p < partitions; p++) all.put(new TopicPartition(topic, p), OffsetSpec.latest());
-    Check.eventually("leaders of " + topic, () -> {
+    Check.eventually("all partitions of " + topic + " have a leader", () -> {
       try {
         admin().listOffsets(all).all().get(Check.TIMEOUT_MS, TimeUnit.MILLISECONDS);
         return true;

@@ -38,11 +38,11 @@ final class DurabilityScenarios {
     String id = context.admin().describeTopics(List.of(topic)).allTopicNames().get().get(topic).topicId().toString();
     String cluster = context.admin().describeCluster().clusterId().get();
     context.broker(verb);
-    Check.eventually("the topic is led again", () -> context.admin().describeTopics(List.of(topic)).allTopicNames().get().get(topic)
+    Check.eventually("the topic has leaders again", () -> context.admin().describeTopics(List.of(topic)).allTopicNames().get().get(topic)
         .partitions().stream().allMatch(p -> p.leader() != null && p.leader().id() == 1));
     Check.equal(id, context.admin().describeTopics(List.of(topic)).allTopicNames().get().get(topic).topicId().toString(), "topic id");
     Check.equal(cluster, context.admin().describeCluster().clusterId().get(), "cluster id");
-    Check.that(!context.admin().listTopics().names().get().contains(gone), "the deleted topic is back");
+    Check.that(!context.admin().listTopics().names().get().contains(gone), "the deleted topic has reappeared");
     Check.equal("123456789", config(context, topic, "retention.ms"), "config");
     checkRecords(context, topic);
     ProducerScenarios.checkValues(context.readAll(codecs), 400);
@@ -50,8 +50,8 @@ final class DurabilityScenarios {
       Check.equal(offsets, new java.util.HashMap<>(consumer.committed(offsets.keySet())), "committed offsets");
       consumer.subscribe(List.of(topic));
       List<ConsumerRecord<String, String>> rest = Context.take(consumer, 80);
-      Check.equal(Context.values("p0", 20, 50), partition(rest, 0), "partition 0 from its committed offset on");
-      Check.equal(Context.values("p2", 0, 50), partition(rest, 2), "partition 2 from its committed offset on");
+      Check.equal(Context.values("p0", 20, 50), partition(rest, 0), "partition 0 from its committed offset");
+      Check.equal(Context.values("p2", 0, 50), partition(rest, 2), "partition 2 from its committed offset");
     }
     context.fill(topic, 0, 5, "later");
     Check.equal(55L, context.admin().listOffsets(Map.of(new TopicPartition(topic, 0), org.apache.kafka.clients.admin.OffsetSpec.latest()))

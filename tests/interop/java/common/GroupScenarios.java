@@ -63,7 +63,7 @@ final class GroupScenarios {
    * Waits until every partition has exactly one owner, and the members' sorted partition counts equal shares.
    */
   private static void awaitShares(int partitions, List<Integer> shares, Member... members) throws Exception {
-    Check.eventually("partitions shared as " + shares, () -> {
+    Check.eventually("the members' partition counts are " + shares, () -> {
       Set<Integer> all = new HashSet<>();
       List<Integer> sizes = new ArrayList<>();
       int sum = 0;
@@ -100,7 +100,7 @@ final class GroupScenarios {
       for (String value : member.values()) {
         if (!value.startsWith(prefix + "-")) continue;
         int i = Integer.parseInt(value.substring(prefix.length() + 1));
-        Check.that(member.partitions.contains(i % partitions), value + " came to a member that has " + member.partitions);
+        Check.that(member.partitions.contains(i % partitions), value + " was delivered to a member with the partitions " + member.partitions);
         Check.equal(next.getOrDefault(i % partitions, i % partitions), i, "order in partition " + i % partitions);
         next.put(i % partitions, i + partitions);
       }
@@ -129,7 +129,7 @@ final class GroupScenarios {
     three.close();
     one.close();
     Check.that(two.error == null && three.error == null && one.error == null, "errors: " + one.error + two.error + three.error);
-    Check.eventually("an empty group", () -> context.admin().describeConsumerGroups(List.of(group)).all().get().get(group).members().isEmpty());
+    Check.eventually("the group is empty", () -> context.admin().describeConsumerGroups(List.of(group)).all().get().get(group).members().isEmpty());
     try (KafkaConsumer<String, String> after = context.consumer(group)) {
       after.subscribe(List.of(topic));
       NotesScenarios.awaitAssignment(after); // This fails if an already committed record is delivered again.
@@ -152,15 +152,15 @@ final class GroupScenarios {
     properties.forEach((k, v) -> command.add(k + "=" + v));
     Process victim = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
     try {
-      Check.eventually("two partitions for each", () -> survivor.partitions.size() == 2);
+      Check.eventually("each member has two partitions", () -> survivor.partitions.size() == 2);
       send(context, topic, 4, "both", 40);
       BufferedReader lines = new BufferedReader(new InputStreamReader(victim.getInputStream()));
       String line;
       do {
         line = lines.readLine();
-        Check.that(line != null, "the other member ended by itself");
+        Check.that(line != null, "the other member exited unexpectedly");
       } while (line.split(",").length != 2);
-      Check.eventually("its 20 records", () -> survivor.values().size() == 20);
+      Check.eventually("the surviving member reads 20 records", () -> survivor.values().size() == 20);
     } finally {
       victim.destroyForcibly().waitFor();
     }
@@ -176,7 +176,7 @@ final class GroupScenarios {
     for (int i = 0; i < 3; i++) members[i] = join(context, group, List.of(topic), pairs);
     awaitShares(2, List.of(0, 1, 1), members);
     // A member that has not joined yet also has no partitions, so wait until all three are in the group.
-    Check.eventually("three members at rest", () -> {
+    Check.eventually("the group is stable with three members", () -> {
       var seen = context.admin().describeConsumerGroups(List.of(group)).all().get().get(group);
       return seen.members().size() == 3 && Compatible.state(seen).equals("STABLE");
     });
@@ -184,7 +184,7 @@ final class GroupScenarios {
     send(context, topic, 2, "three", 20);
     checkDelivered("three", 20, 2, members);
     Member idle = Arrays.stream(members).filter(m -> m.partitions.isEmpty()).findFirst().get();
-    Check.equal(List.of(), idle.values(), "what the waiting member got");
+    Check.equal(List.of(), idle.values(), "records of the member without partitions");
     List<Member> rest = new ArrayList<>(Arrays.asList(members));
     Member leaving = rest.stream().filter(m -> m != idle).findFirst().get();
     leaving.close();
@@ -192,7 +192,7 @@ final class GroupScenarios {
     awaitShares(2, List.of(1, 1), rest.toArray(new Member[0]));
     send(context, topic, 2, "two", 20);
     checkDelivered("two", 20, 2, rest.toArray(new Member[0]));
-    Check.equal(10, idle.values().size(), "what the member got that waited");
+    Check.equal(10, idle.values().size(), "records of the previously idle member");
   }
 
   private static void cooperative(Context context) throws Exception {
@@ -203,11 +203,11 @@ final class GroupScenarios {
     awaitShares(4, List.of(4), one);
     Member two = join(context, group, List.of(topic), pairs);
     awaitShares(4, List.of(2, 2), one, two);
-    Check.equal(2, one.revoked.size(), "partitions that the first member gave away: " + one.revoked);
-    Check.that(one.revoked.stream().noneMatch(p -> one.partitions.contains(p.partition())), "it gave away what it keeps");
+    Check.equal(2, one.revoked.size(), "partitions revoked from the first member: " + one.revoked);
+    Check.that(one.revoked.stream().noneMatch(p -> one.partitions.contains(p.partition())), "a partition was revoked from the member that keeps it");
     two.close();
     awaitShares(4, List.of(4), one);
-    Check.equal(2, one.revoked.size(), "nothing is given away when partitions come");
+    Check.equal(2, one.revoked.size(), "revoked partitions after the member gained partitions");
   }
 
   private static void staticMember(Context context) throws Exception {
@@ -220,7 +220,7 @@ final class GroupScenarios {
     int rebalances = one.rebalances.get();
     two.close(); // A static member does not send LeaveGroup.
     Member again = join(context, group, List.of(topic), "group.instance.id", "two", "session.timeout.ms", "20000");
-    Check.eventually("the same partitions again", () -> again.partitions.equals(ofTwo));
+    Check.eventually("the member gets the same partitions again", () -> again.partitions.equals(ofTwo));
     send(context, topic, 4, "again", 40);
     checkDelivered("again", 40, 4, one, again);
     Check.equal(rebalances, one.rebalances.get(), "rebalances that the other member saw");
@@ -236,7 +236,7 @@ final class GroupScenarios {
     Member first = join(context, group, List.of(topic), "group.instance.id", "same");
     awaitShares(1, List.of(1), first);
     Member second = join(context, group, List.of(topic), "group.instance.id", "same");
-    Check.eventually("the first one fenced", () -> first.error instanceof FencedInstanceIdException);
+    Check.eventually("the first instance is fenced", () -> first.error instanceof FencedInstanceIdException);
     awaitShares(1, List.of(1), second);
   }
 
@@ -248,7 +248,7 @@ final class GroupScenarios {
              "heartbeat.interval.ms", "200")) {
       slow.subscribe(List.of(topic));
       Context.take(slow, 10);
-      Check.eventually("the group drops it", () -> context.admin().describeConsumerGroups(List.of(group)).all().get().get(group).members().isEmpty());
+      Check.eventually("the group removes the member", () -> context.admin().describeConsumerGroups(List.of(group)).all().get().get(group).members().isEmpty());
       Check.fails(CommitFailedException.class, () -> {
         slow.commitSync();
         return "committed";
@@ -256,7 +256,7 @@ final class GroupScenarios {
     }
     try (KafkaConsumer<String, String> next = context.consumer(group)) {
       next.subscribe(List.of(topic));
-      Check.equal(Context.values("v", 0, 10), Context.valuesOf(Context.take(next, 10)), "nothing was committed");
+      Check.equal(Context.values("v", 0, 10), Context.valuesOf(Context.take(next, 10)), "records read again because nothing was committed");
     }
   }
 

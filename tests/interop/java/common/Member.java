@@ -88,6 +88,6 @@ final class Member implements AutoCloseable {
   public void close() throws Exception {
     stopping = true;
     thread.join((long) (20_000 * Check.PATIENCE));
-    Check.that(!thread.isAlive(), "a member does not end");
+    Check.that(!thread.isAlive(), "a member's thread did not exit");
   }
 }

@@ -86,7 +86,7 @@ final class NotesScenarios {
           expected.add("Topic: " + topic + ", Partition: 0, Offset: " + (3 * run + i) + ", Key: null, Received Message: " + TEXT + i);
         }
       }
-      Check.equal(expected, lines, "what the producer prints");
+      Check.equal(expected, lines, "the producer's output");
     }
   }
 
@@ -117,7 +117,7 @@ final class NotesScenarios {
         expected.add("Topic: " + topic + ", Partition: 0, Offset: " + i + ", Key: null, Received Message: " + TEXT + i);
       }
     }
-    Check.equal(expected, lines, "what the callbacks print");
+    Check.equal(expected, lines, "the callbacks' output");
   }
 
   /**
@@ -136,7 +136,7 @@ final class NotesScenarios {
       Check.equal(5L, consumer.position(partition), "position at latest");
       send(context, topic, 10);
       checkReceived(topic, 5, Context.take(consumer, 10));
-      Check.eventually("auto commit of 15", () -> {
+      Check.eventually("offset 15 is committed automatically", () -> {
         consumer.poll(Duration.ofMillis(50));
         OffsetAndMetadata offset = consumer.committed(Set.of(partition)).get(partition);
         return offset != null && offset.offset() == 15;
@@ -178,12 +178,12 @@ final class NotesScenarios {
     }
     Map<TopicPartition, OffsetAndMetadata> offsets =
         context.admin().listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get(Check.TIMEOUT_MS, TimeUnit.MILLISECONDS);
-    Check.equal(20L, offsets.get(partition).offset(), "committed offset as the admin sees it");
+    Check.equal(20L, offsets.get(partition).offset(), "committed offset according to the admin client");
   }
 
   static void awaitAssignment(KafkaConsumer<String, String> consumer) throws Exception {
     Check.eventually("an assignment", () -> {
-      Check.that(consumer.poll(Duration.ofMillis(50)).isEmpty(), "records that nobody sent");
+      Check.that(consumer.poll(Duration.ofMillis(50)).isEmpty(), "a poll returned records before any were sent");
       return !consumer.assignment().isEmpty();
     });
     for (TopicPartition partition : consumer.assignment()) consumer.position(partition);
@@ -202,6 +202,6 @@ final class NotesScenarios {
       expected.add("Topic: " + topic + ", Partition: 0, Offset: " + (firstOffset + lines.size()) + ", Key: null, Value: " + TEXT + lines.size());
       lines.add(received(record));
     }
-    Check.equal(expected, lines, "what the consumer prints");
+    Check.equal(expected, lines, "the consumer's output");
   }
 }

@@ -93,7 +93,7 @@ final class ProducerScenarios {
         counts.merge(producer.send(new ProducerRecord<>(topic, "same key", "v-" + i)).get().partition(), 1, Integer::sum);
       }
     }
-    Check.equal(3, counts.size(), "partitions that got something: " + counts);
+    Check.equal(3, counts.size(), "partitions that received records: " + counts);
     Check.equal(12, context.readAll(topic).size(), "records");
   }
 
@@ -144,7 +144,7 @@ final class ProducerScenarios {
     try (KafkaProducer<String, String> producer = context.producer("acks", acks, "enable.idempotence", "false")) {
       for (int i = 0; i < 100; i++) {
         RecordMetadata metadata = producer.send(new ProducerRecord<>(topic, "v-" + i)).get();
-        Check.equal(acks.equals("0") ? -1L : i, metadata.offset(), "offset in the answer");
+        Check.equal(acks.equals("0") ? -1L : i, metadata.offset(), "offset in the response");
       }
     }
     Check.eventually("100 records", () -> context.readAll(topic).size() == 100);
@@ -167,7 +167,7 @@ final class ProducerScenarios {
     Check.equal(4001, next[0] + next[1], "ends");
     var producers = context.admin().describeProducers(List.of(new org.apache.kafka.common.TopicPartition(topic, 0)))
         .all().get().values().iterator().next().activeProducers();
-    Check.equal(1, producers.size(), "producers that partition 0 knows");
+    Check.equal(1, producers.size(), "active producers of partition 0");
     Check.equal(999, producers.get(0).lastSequence(), "last sequence");
   }
 
@@ -216,7 +216,7 @@ final class ProducerScenarios {
     try (KafkaProducer<String, String> producer = context.producer()) {
       Check.equal(0L, producer.send(new ProducerRecord<>(topic, "x".repeat(800))).get().offset(), "offset");
       Check.fails(RecordTooLargeException.class, () -> producer.send(new ProducerRecord<>(topic, "x".repeat(1200))).get(), "1,200 bytes");
-      Check.equal(1L, producer.send(new ProducerRecord<>(topic, "after")).get().offset(), "offset after the refusal");
+      Check.equal(1L, producer.send(new ProducerRecord<>(topic, "after")).get().offset(), "offset after the rejected record");
     }
   }
 
@@ -236,7 +236,7 @@ final class ProducerScenarios {
     List<ConsumerRecord<String, String>> records =
         context.readAll(topic, "max.partition.fetch.bytes", "1000", "fetch.max.bytes", "1000");
     Check.equal(3, records.size(), "records");
-    for (int i = 0; i < 3; i++) Check.that(records.get(i).value().equals(i + big), "the bytes of record " + i);
+    for (int i = 0; i < 3; i++) Check.that(records.get(i).value().equals(i + big), "wrong value in record " + i);
   }
 
   private static void manyTopics(Context context) throws Exception {

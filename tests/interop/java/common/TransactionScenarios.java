@@ -69,7 +69,7 @@ final class TransactionScenarios {
       committed.assign(List.of(partition));
       committed.seekToBeginning(List.of(partition));
       Check.equal(0L, committed.endOffsets(Set.of(partition)).get(partition), "last stable offset");
-      Check.that(committed.poll(Duration.ofMillis(500)).isEmpty(), "records behind an open transaction");
+      Check.that(committed.poll(Duration.ofMillis(500)).isEmpty(), "read_committed returned records beyond an open transaction");
       Check.equal(4, context.readAll(topic).size(), "read_uncommitted");
       producer.commitTransaction();
       Check.equal(List.of("open-0", "plain-0", "plain-1", "plain-2"), Context.valuesOf(Context.take(committed, 4)), "after the commit");
@@ -114,12 +114,12 @@ final class TransactionScenarios {
       try {
         zombie.send(new ProducerRecord<>(topic, 0, null, "zombie-1")).get();
         zombie.commitTransaction();
-        throw new Check.Failed("the zombie committed");
+        throw new Check.Failed("the fenced producer committed its transaction");
       } catch (ProducerFencedException | InvalidProducerEpochException e) {
         // The zombie was fenced when it tried to commit.
       } catch (java.util.concurrent.ExecutionException e) {
         Check.that(e.getCause() instanceof ProducerFencedException || e.getCause() instanceof InvalidProducerEpochException,
-            "the zombie's send failed with " + e.getCause());
+            "the fenced producer's send failed with " + e.getCause());
       }
     }
     Check.equal(Context.values("v", 0, 10), sorted(context.readAll(topic, "isolation.level", "read_committed")), "read_committed");

@@ -62,6 +62,6 @@ final class VersionScenarios {
     context.fill(topic, 0, 3, "v");
     TopicPartition partition = new TopicPartition(topic, 0);
     Check.equal(-1L, context.admin().listOffsets(Map.of(partition, OffsetSpec.earliestPendingUpload())).partitionResult(partition).get().offset(),
-        "nothing waits for an upload");
+        "the offset that is pending upload");
   }
 }
