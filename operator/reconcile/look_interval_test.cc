@@ -11,7 +11,7 @@ TEST(LookInterval, GrowsWithNumberOfObjects) {
   EXPECT_EQ(LookInterval(absl::Seconds(5), 10'000), absl::Seconds(50));
   EXPECT_EQ(LookInterval(absl::Seconds(5), 1'000'000'000), kLongestLook);
   EXPECT_EQ(LookInterval(absl::Minutes(5), 1'000'000'000), absl::Minutes(5))
-      << "what is rare isn't made less rare";
+      << "a long interval is never shortened";
 }
 
 }  // namespace

@@ -100,7 +100,7 @@ class Bench:
 def start(base):
     """Measures the time from exec until the log shows the first reconciliation of a Cluster."""
     with Bench(base) as bench:
-        until(lambda: "[operator] cluster default/bench" in bench.operator.log_path.read_text())
+        until(lambda: "[operator] Cluster default/bench" in bench.operator.log_path.read_text())
         return {"ms": (time.monotonic() - bench.began) * 1000}
 
 

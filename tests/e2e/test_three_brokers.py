@@ -127,7 +127,7 @@ class TestScaling:
         started = time.monotonic()
         autoscaling = {"minBrokers": 3, "maxBrokers": 4, "targetBytesPerSecondPerBroker": "1k", "scaleOutStabilizationSeconds": 5}
         world.patch("cluster", CLUSTER, {"autoscaling": autoscaling}, PLACE)
-        contains(world.event(CLUSTER, "ScaledOut", PLACE, deadlines.SCALED)["note"], "From 3 to 4 brokers", "the event")
+        contains(world.event(CLUSTER, "ScaledOut", PLACE, deadlines.SCALED)["note"], "Scaled from 3 to 4 brokers", "the event")
         decided = time.monotonic() - started
         whole(world, range(4), deadlines.SCALED)
         took = time.monotonic() - started
@@ -184,14 +184,14 @@ def test_three_brokers_volumes_grown(world, load):
     allow(False)
     try:
         world.patch("cluster", CLUSTER, {"storage": {"volumes": [{"name": "data", "size": LARGER}]}}, PLACE)
-        world.until("clusters", CLUSTER, lambda c: "has allowVolumeExpansion: true: set it there" in (condition(c, "Degraded") or {}).get("message", ""),
+        world.until("clusters", CLUSTER, lambda c: "has allowVolumeExpansion: true. Set that field" in (condition(c, "Degraded") or {}).get("message", ""),
                     "the status names the missing setting", deadlines.CHANGE_SEEN, PLACE)
     finally:
         allow(True)
     for i in range(3):
         world.until("persistentvolumeclaims", f"data-{CLUSTER}-{i}", lambda c: c["spec"]["resources"]["requests"]["storage"] == LARGER,
                     f"the claim requests {LARGER}", deadlines.POD_BACK, PLACE)  # The operator retries a rejected change within 30 s.
-    eventually(lambda: "its storage driver hasn't begun" in world.dohle("plan", CLUSTER, namespace=PLACE),
+    eventually(lambda: "the storage driver has not started the resize yet" in world.dohle("plan", CLUSTER, namespace=PLACE),
                "the plan reports that it waits for the storage driver", deadlines.CHANGE_SEEN)
     grow_volumes(world)
     eventually(lambda: "GrowVolume" not in world.dohle("plan", CLUSTER, namespace=PLACE), "all volumes have grown", deadlines.CHANGE_SEEN)
@@ -247,7 +247,7 @@ class TestUpgrade:
         after = three_brokers.pods(world)
         check(not set(before) & set(after), f"not all Pods were recreated: the UIDs were {before} and are now {after}")
         equal(OTHER_IMAGE, upgrade(world)["image"], "the image that all brokers run")
-        eventually(lambda: "it soaks until" in world.dohle("plan", CLUSTER, namespace=PLACE), "the plan shows the soak period", deadlines.CHANGE_SEEN)
+        eventually(lambda: "the soak period lasts until" in world.dohle("plan", CLUSTER, namespace=PLACE), "the plan shows the soak period", deadlines.CHANGE_SEEN)
         load.progress("through a restart of all")
 
     def test_three_brokers_image_back(self, world, load):
@@ -258,7 +258,7 @@ class TestUpgrade:
         before, first = three_brokers.pods(world), upgrade(world)["images"][0]["image"]
         world.patch("cluster", CLUSTER, {"image": NO_IMAGE}, PLACE)
         eventually(lambda: take_canary_records(world, 1), "the canary topic exists", deadlines.CHANGE_SEEN)
-        halted(world, "ImageUnavailable", "can't be had")
+        halted(world, "ImageUnavailable", "cannot be pulled")
         load.progress("while the image is missing")
         equal(2, len(set(before) & set(three_brokers.pods(world))), "the number of brokers that were not restarted")
         logs = world.dohle("logs", CLUSTER, namespace=PLACE)
@@ -266,7 +266,7 @@ class TestUpgrade:
               "the number of brokers that have logs")
 
         world.patch("cluster", CLUSTER, {"image": first}, PLACE)
-        halted(world, "RollHalted", "the canary has failed", ready=3)  # The last restarted broker may still be starting.
+        halted(world, "RollHalted", "the canary (a test write and read) has failed", ready=3)  # The last restarted broker may still be starting.
         check(set(before) & set(three_brokers.pods(world)), "all brokers were restarted although the canary was failing")
         load.progress("while the canary is silent")
         started = time.monotonic()

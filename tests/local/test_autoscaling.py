@@ -130,14 +130,14 @@ class TestBrokers:
         stream = start_stream(world, "steady", "kept", 6)
         load = _load(world, "loaded", 10 * CALM)
         try:
-            contains(world.event("main", "ScaledOut", LONG), "From 3 to 4 brokers", "the event")
+            contains(world.event("main", "ScaledOut", LONG), "Scaled from 3 to 4 brokers", "the event")
             scaled_out = world.until("Cluster", "main", lambda c: c["status"].get("readyReplicas") == 4, "4 brokers are ready", LONG)
             equal(4, scaled_out["spec"]["brokers"], "spec.brokers")
             check(scaled_out["status"]["autoscaling"].get("lastScaleTime"), scaled_out["status"]["autoscaling"])
             world.until("Cluster", "main", lambda c: c["status"]["autoscaling"]["reason"] == "AtMaxBrokers", "the autoscaler reports AtMaxBrokers", LONG)
         finally:
             sent = load.end()
-        contains(world.event("main", "ScaledIn", LONG), "From 4 to 3 brokers", "the event")
+        contains(world.event("main", "ScaledIn", LONG), "Scaled from 4 to 3 brokers", "the event")
         await_scaled(world, [0, 1, 2])
         equal(sent, len(world.consume("loaded")), "the number of records")
         finish_stream(world, stream, "kept", 6)

@@ -123,7 +123,7 @@ def test_controllers_fenced(world):
     world.write("fenced.yaml", topic("fenced", partitions=2, replicas=3))
     world.ready("Topic", "fenced", LONG)
     fence("1001,1002")
-    world.until("Cluster", "main", lambda c: "which is no majority" in json.dumps(c["status"].get("plan", [])), "the plan reports that the quorum would lose its majority", LONG)
+    world.until("Cluster", "main", lambda c: "which is not a majority" in json.dumps(c["status"].get("plan", [])), "the plan reports that the quorum would lose its majority", LONG)
     check(world.node_pid("main-controller-1002") is not None, "controller 1002 was stopped although the majority needs it")
     fence("")
     _votes(world, [1000, 1001, 1002])

@@ -37,7 +37,7 @@ def test_healing_hung(world):
         _another(world, "Pod", pod, before)
         eventually(lambda b=broker, p=pid: world.broker_pid(broker=b) not in (None, p), "a new broker process runs", LONG)
         await_in_sync(world)
-    check("the quorum hasn't heard broker" in world.event("main", "RestartHungBroker"),
+    check("the quorum has not heard from broker" in world.event("main", "RestartHungBroker"),
           "the event does not give the reason for the restart")
     finish_stream(world, stream, "hung", 6)
 
@@ -70,7 +70,7 @@ def test_healing_failed_disk(world):
     stream = start_stream(world, "filled", "filled", 6)
     claim = uid_of(world, "PersistentVolumeClaim", "data-main-1")
     fail_disk(world, 1)
-    _degraded(world, "broker 1 exited with code 4 after an I/O error")
+    _degraded(world, "Broker 1 exited with code 4 after an I/O error")
     _another(world, "PersistentVolumeClaim", "data-main-1", claim)
     await_in_sync(world)
     equal(6, len(list(volume_of(world, 1).glob("log/filled-*"))), "the number of replicas on the new volume")
@@ -133,7 +133,7 @@ def test_healing_last_copy(world):
     before = uid_of(world, "PersistentVolumeClaim", claim)
     restarts = container_status(world, broker)["restartCount"]
     mend = fail_disk(world, broker)
-    _degraded(world, "has no other in-sync replica: what is on the disk may be the last copy")
+    _degraded(world, "has no other in-sync replica, so the disk may hold the last copy")
     # Three restarts take longer than replaceAfterSeconds.
     eventually(lambda: container_status(world, broker)["restartCount"] >= restarts + 3,
                "the container restarts three times", LONG)

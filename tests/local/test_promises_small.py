@@ -106,7 +106,7 @@ def test_promises_autoscaling_dry_run(world):
     dry_run = {"maxBrokers": 2, "dryRun": True}
     edit_cluster(world, autoscaling={**dry_run, "targetDiskPercent": 1, "scaleOutStabilizationSeconds": 3600})
     equal(1, _scaling_status(world, "Stabilizing")["wanted"], "the desired number of brokers during the stabilization time")
-    for reason, target, word in (("Disk", {"targetDiskPercent": 1}, "full"), ("Cpu", {"targetCpuPercent": 1}, "CPU")):
+    for reason, target, word in (("Disk", {"targetDiskPercent": 1}, "disk usage"), ("Cpu", {"targetCpuPercent": 1}, "CPU")):
         edit_cluster(world, autoscaling={**dry_run, **target, "scaleOutStabilizationSeconds": 0})
         status = _scaling_status(world, reason)
         equal((2, None), (status["wanted"], status.get("lastScaleTime")), "the desired number of brokers and lastScaleTime")

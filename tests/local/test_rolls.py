@@ -114,7 +114,7 @@ def test_rolls_halt_for_the_canary(world):
     def silent_for(cluster):
         """Returns roughly for how many seconds the canary has failed, or 0 if the rolling restart has not halted."""
         degraded = condition(cluster, "Degraded")
-        failed = re.search(r"the canary has failed for (\d+) (s|min)", degraded.get("message", ""))
+        failed = re.search(r"the canary \(a test write and read\) has failed for (\d+) (s|min)", degraded.get("message", ""))
         return int(failed[1]) * (60 if failed[2] == "min" else 1) if degraded.get("reason") == "RollHalted" and failed else 0
     # The broker that was restarted last may still be starting.
     first = silent_for(world.until("Cluster", "main", lambda c: c["status"].get("readyReplicas") == 6 and silent_for(c),

@@ -41,7 +41,7 @@ def test_upgrades_soak(world):
     world.produce("books", range(100))
 
     def waits(cluster):
-        return any(step["object"] == "Feature/metadata.version" and "it soaks until" in step.get("blockedBy", "") for step in cluster["status"].get("plan", []))
+        return any(step["object"] == "Feature/metadata.version" and "the soak period lasts until" in step.get("blockedBy", "") for step in cluster["status"].get("plan", []))
     cluster = world.until("Cluster", "main", waits, "it soaks", LONG)
     equal("True", condition(cluster).get("status"), "the Ready condition")
     equal(OLDER, _level(world), "metadata.version")
@@ -74,7 +74,7 @@ def test_upgrades_raise_levels(world):
     world.write("cluster.yaml", _cluster(world, 1))
     world.until("Cluster", "main", lambda c: c["status"]["upgrade"]["levels"].get("metadata.version") == NEWER, "the level is raised", LONG)
     note = world.event("main", "RaiseFeatureLevel")
-    check(f"metadata.version {OLDER} to {NEWER}: 3 brokers run " in note, note)
+    check(f"metadata.version from {OLDER} to {NEWER}, because " in note and " has been running on 3 brokers since " in note, note)
     world.until("Cluster", "main", lambda c: "levelsOf" in c["status"]["upgrade"] and "plan" not in c["status"], "nothing is left to do", LONG)
     world.ready("Cluster", "main", LONG)
     equal(before, _processes(world), "the process ids after spec.image was removed, which must not restart a broker")

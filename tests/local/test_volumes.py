@@ -37,7 +37,7 @@ def test_volumes_grow(world):
     for name in CLAIMS:
         world.until("PersistentVolumeClaim", name, lambda c: c["status"]["capacity"]["storage"] == "12Mi", "the claim has the new capacity", LONG)
     world.ready("Cluster", "main", LONG)
-    world.said("GrowVolume PersistentVolumeClaim/data-main-2: it grows from 10Mi to 12Mi, as is asked", LONG)
+    world.said("GrowVolume PersistentVolumeClaim/data-main-2: the volume grows from 10Mi to 12Mi, as the spec requests", LONG)
     equal(before, _processes(world), "the process ids of the brokers")
 
 
@@ -52,13 +52,13 @@ def test_volumes_grow_when_full(world):
         claim = world.until("PersistentVolumeClaim", name, lambda c: _asks(c) == "15Mi", "the claim grows by 25%", LONG)
         equal("12Mi", claim["metadata"]["annotations"]["dohle.dev/size"], "the annotation with the size in the spec")
         equal("15Mi", claim["metadata"]["annotations"]["dohle.dev/grown"], "the annotation with the grown size")
-    check("more than 80 %: it grows from 12Mi to 15Mi, 18Mi at most" in world.event("main", "GrowVolume", LONG) or
-          world.said("% full .* it grows from 12Mi to 15Mi, 18Mi at most", LONG), "no event reports the usage and the sizes")
+    check("above the threshold of 80 %, so it grows from 12Mi to 15Mi (the limit is 18Mi)" in world.event("main", "GrowVolume", LONG) or
+          world.said("% full .* so it grows from 12Mi to 15Mi .the limit is 18Mi.", LONG), "no event reports the usage and the sizes")
     world.produce("ledger", [line] * 5_000)
     world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == "VolumeFull", "VolumeFull", LONG)
     equal(["18Mi"] * 3, [_asks(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "the requested sizes of the claims")
     message = condition(world.get("Cluster", "main"), "Degraded")["message"]
-    check("has reached its limit of 18Mi: raise autoGrow.maxSize, or keep less" in message, message)
+    check("has reached its limit of 18Mi; raise autoGrow.maxSize, or reduce the retention of topics" in message, message)
     equal("True", condition(world.get("Cluster", "main")).get("status"), "the Ready condition")
     equal(16_000, len(world.consume("ledger")), "the number of records")
     # The volumes keep their grown size after autoGrow is removed.
@@ -96,7 +96,7 @@ def test_volumes_another_class(world):
     world.ready("Cluster", "main", LONG)
     check(not set(before) & set(_uids(world)), "some claims were not replaced")
     for broker in range(3):
-        world.said(f"MoveReplicas Broker/{broker}: volume data is of storage class none and shall be of fast: ", LONG, since)
+        world.said(f"MoveReplicas Broker/{broker}: volume data must change from storage class none to fast, so ", LONG, since)
     equal(["64Mi"] * 3, [_asks(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "the requested sizes of the claims")
     equal(first, world.get("Cluster", "main")["status"]["clusterId"], "the cluster id")
     finish_stream(world, stream, "moved", 6)

@@ -162,7 +162,7 @@ TEST_F(BrokerScalerTest, ScalesOutThroughTheScaleSubresource) {
   Make(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8,
                                          "targetBytesPerSecondPerBroker": "10Mi"}})");
   world_.RunFor(absl::Seconds(50));
-  EXPECT_EQ(Brokers(), 3) << "not stable yet";
+  EXPECT_EQ(Brokers(), 3) << "the stabilization period has not ended yet";
   world_.RunFor(absl::Seconds(40));
   const Json cluster = Cluster();
   EXPECT_EQ(k8s::FindInt(cluster, "spec.brokers", 0), 6);
@@ -170,7 +170,8 @@ TEST_F(BrokerScalerTest, ScalesOutThroughTheScaleSubresource) {
   EXPECT_EQ(k8s::FindString(cluster, "status.autoscaling.reason"), "BytesPerSecond");
   EXPECT_NE(k8s::FindString(cluster, "status.autoscaling.lastScaleTime"), "");
   EXPECT_THAT(events_.lines,
-              Contains(HasSubstr("ScaledOut: From 3 to 6 brokers: 3 brokers carry 20.0 MiB/s each")));
+              Contains(HasSubstr(
+                  "ScaledOut: Scaled from 3 to 6 brokers. The average traffic of 3 brokers is 20.0 MiB/s")));
 }
 
 TEST_F(BrokerScalerTest, ScalesOutWhenDisksFill) {
@@ -178,9 +179,8 @@ TEST_F(BrokerScalerTest, ScalesOutWhenDisksFill) {
   Make(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8, "targetDiskPercent": 50}})");
   world_.RunFor(absl::Seconds(90));
   EXPECT_EQ(Brokers(), 5);
-  EXPECT_THAT(events_.lines,
-              Contains(HasSubstr("ScaledOut: From 3 to 5 brokers: the volumes of 3 brokers are "
-                                 "75 % full on average, 50 % are asked for")));
+  EXPECT_THAT(events_.lines, Contains(HasSubstr("ScaledOut: Scaled from 3 to 5 brokers. The average disk "
+                                                "usage of 3 brokers is 75 %, and the target is 50 %.")));
 }
 
 TEST_F(BrokerScalerTest, DoesNotScaleInBelowReplicationFactor) {
@@ -190,11 +190,11 @@ TEST_F(BrokerScalerTest, DoesNotScaleInBelowReplicationFactor) {
                                          "targetBytesPerSecondPerBroker": "10Mi"}})");
   for (const char* name : {"broker-3", "broker-4", "broker-5"}) Serve(name);
   world_.RunFor(absl::Minutes(2));
-  EXPECT_EQ(Brokers(), 6) << "the Cluster isn't Ready";
+  EXPECT_EQ(Brokers(), 6) << "the Cluster is not Ready";
   Do(BeReady(6));
   world_.RunFor(absl::Minutes(2));
   EXPECT_EQ(Brokers(), 4);
-  EXPECT_THAT(events_.lines, Contains(HasSubstr("ScaledIn: From 6 to 4 brokers: ")));
+  EXPECT_THAT(events_.lines, Contains(HasSubstr("ScaledIn: Scaled from 6 to 4 brokers. ")));
 }
 
 TEST_F(BrokerScalerTest, DryRunReportsAdviceOnce) {
@@ -217,7 +217,7 @@ TEST_F(BrokerScalerTest, ANewOperatorKeepsTheCooldown) {
   StartScaler();
   load_ = 40 * kMiB;
   world_.RunFor(absl::Minutes(3));
-  EXPECT_EQ(Brokers(), 6) << "within the cooldown";
+  EXPECT_EQ(Brokers(), 6) << "the cooldown has not ended yet";
   world_.RunFor(absl::Minutes(3));
   EXPECT_EQ(Brokers(), 8);
 }

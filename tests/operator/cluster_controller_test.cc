@@ -141,7 +141,7 @@ TEST_P(ClusterControllerTest, BecomesReadyAndThenStopsWriting) {
   world_.RunFor(absl::Seconds(30));
   const int64_t writes = faulty_->writes();
   world_.RunFor(absl::Minutes(30));
-  EXPECT_EQ(faulty_->writes(), writes) << "nothing changes, yet something is written";
+  EXPECT_EQ(faulty_->writes(), writes) << "the operator wrote although nothing changed";
 }
 
 TEST_P(ClusterControllerTest, ConvergesDespiteFaultsAndOperatorRestarts) {
@@ -188,7 +188,7 @@ TEST_P(ClusterControllerTest, OperatorUpgradeRestartsNoBroker) {
   Json pod = Get(k8s::kPods, "quickstart-broker-0");
   EXPECT_EQ(pod["metadata"]["uid"], before["metadata"]["uid"]);
   EXPECT_EQ(pod["spec"], before["spec"]);
-  EXPECT_EQ(pod["metadata"]["labels"], before["metadata"]["labels"]) << "what changes live is mended";
+  EXPECT_EQ(pod["metadata"]["labels"], before["metadata"]["labels"]) << "mutable fields are repaired";
   EXPECT_FALSE(Get(k8s::kConfigMaps, resources::PropertiesMapOf(pod)).is_null());
   const Json upgrade = Get(k8s::kClusters, "quickstart")["status"]["upgrade"];
   EXPECT_EQ(upgrade["image"], "dohle-broker:latest");
@@ -229,7 +229,7 @@ TEST_P(ClusterControllerTest, RaisesFeatureLevelsAfterSoakAndThenRefusesRollback
   EXPECT_TRUE(ReadyAt(2)) << k8s::WriteJson(status, 1);
   EXPECT_EQ(status["upgrade"]["version"], "2.0.0");
   EXPECT_EQ(status["upgrade"]["levels"]["metadata.version"], "29");
-  EXPECT_EQ(status["plan"][0]["blockedBy"].get<std::string>().find("it soaks until "), 0U)
+  EXPECT_EQ(status["plan"][0]["blockedBy"].get<std::string>().find("the soak period lasts until "), 0U)
       << k8s::WriteJson(status, 1);
   const std::string since = status["upgrade"]["since"];
 
@@ -239,9 +239,10 @@ TEST_P(ClusterControllerTest, RaisesFeatureLevelsAfterSoakAndThenRefusesRollback
   EXPECT_EQ(Get(k8s::kClusters, "quickstart")["status"]["upgrade"]["since"], since);
   world_.RunFor(absl::Minutes(3));
   EXPECT_EQ(kafka_.features["metadata.version"].level, 30);
-  EXPECT_NE(events_.Text().find("RaiseFeatureLevel: Feature/metadata.version: metadata.version 29 to 30: "
-                                "1 brokers run 2.0.0 since "),
-            std::string::npos)
+  EXPECT_NE(
+      events_.Text().find("RaiseFeatureLevel: Feature/metadata.version: the operator raises metadata.version "
+                          "from 29 to 30, because 2.0.0 has been running on 1 broker since "),
+      std::string::npos)
       << events_.Text();
   status = Get(k8s::kClusters, "quickstart")["status"];
   EXPECT_EQ(status["upgrade"]["levelsOf"], "2.0.0");
@@ -252,7 +253,9 @@ TEST_P(ClusterControllerTest, RaisesFeatureLevelsAfterSoakAndThenRefusesRollback
   EXPECT_EQ(started_, 2);
   EXPECT_EQ(Phase(), "Degraded");
   const std::string refusal = Get(k8s::kClusters, "quickstart")["status"]["plan"][0]["blockedBy"];
-  EXPECT_EQ(refusal.find("a runs 1.2.3, which serves metadata.version up to 29, and 30 is in force"), 0U)
+  EXPECT_EQ(refusal.find("image a contains 1.2.3, which supports metadata.version only up to 29, but the "
+                         "cluster is at level 30"),
+            0U)
       << refusal;
   Do(ApplyCluster(Soaking("b")));
   EXPECT_TRUE(BecomesReady(4));
@@ -346,8 +349,9 @@ TEST_P(ClusterControllerTest, KeepsPodIfItsReplacementWouldBeRejected) {
   EXPECT_EQ(started_, 1);
   EXPECT_EQ(Phase(), "Degraded");
   const std::string refusal =
-      "Pod/quickstart-broker-0: Kubernetes refuses the Pod that is to take its place, so it stays: "
-      "Pod \"quickstart-broker-0\" is invalid: no PriorityClass with name missing was found";
+      "The step RestartBroker on Pod/quickstart-broker-0 failed: the running Pod is kept, because Kubernetes "
+      "rejects its replacement: Pod \"quickstart-broker-0\" is invalid: no PriorityClass with name missing "
+      "was found";
   const Json status = Cluster()["status"];
   const bool told =
       std::any_of(status["conditions"].begin(), status["conditions"].end(), [&](const Json& condition) {

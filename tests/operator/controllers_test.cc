@@ -56,7 +56,7 @@ TEST_P(ControllersTest, StartAsVotersAndScale) {
   world_.RunFor(absl::Seconds(30));
   const int64_t writes = faulty_->writes();
   world_.RunFor(absl::Minutes(10));
-  EXPECT_EQ(faulty_->writes(), writes) << "nothing changes, yet something is written";
+  EXPECT_EQ(faulty_->writes(), writes) << "the operator wrote although nothing changed";
 }
 
 TEST_P(ControllersTest, QuorumMigratesToDedicatedControllersAndBack) {
@@ -152,12 +152,12 @@ TEST_P(ControllersTest, AreFencedOnlyIfMajorityRemains) {
   Ask(1, Dedicated(3), {{"dohle.dev/fence", "1001"}});
   ASSERT_TRUE(Ready({0, 1000, 1002}));
   EXPECT_TRUE(kafka_.permitted().contains(1001));
-  EXPECT_EQ(kafka_.voters(), (Ids{1000, 1001, 1002})) << "it stays a member";
+  EXPECT_EQ(kafka_.voters(), (Ids{1000, 1001, 1002})) << "the controller remains a voter";
   Ask(1, Dedicated(3), {{"dohle.dev/fence", "1001,1002"}});
   ASSERT_TRUE(Becomes("Degraded", {0, 1000, 1002}));
   EXPECT_NE(k8s::WriteJson(Cluster()["status"]["plan"])
-                .find("1 of 3 controllers would be left, which is no majority, and nobody could lead: name 1 "
-                      "at most"),
+                .find("only 1 of 3 controllers would keep running, which is not a majority, so the quorum "
+                      "would have no leader; fence at most 1 of them"),
             std::string::npos)
       << k8s::WriteJson(Cluster()["status"]["plan"], 1);
   Ask(1, Dedicated(3));

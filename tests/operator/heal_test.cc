@@ -20,7 +20,7 @@ TEST_P(HealTest, ABrokerThatHangsIsRestartedOnce) {
   const std::string before = UidOf(1);
   kafka_.Fail(1);
   world_.RunFor(absl::Seconds(10));
-  EXPECT_EQ(UidOf(1), before) << "it may be back in a moment";
+  EXPECT_EQ(UidOf(1), before) << "the broker may recover shortly";
   ASSERT_TRUE(Ready({0, 1, 2}, absl::Seconds(40)));
   EXPECT_NE(UidOf(1), before);
   EXPECT_EQ(events_.Count("RestartHungBroker"), 1);
@@ -51,11 +51,11 @@ TEST_P(HealTest, ReportModeTakesNoAction) {
   EXPECT_EQ(WhyDegraded(), "BrokerHung");
   const int64_t writes = faulty_->writes();
   world_.RunFor(absl::Minutes(Scaled(1, 8)));
-  EXPECT_LE(faulty_->writes(), writes + 10) << "the status isn't to be written each second";
+  EXPECT_LE(faulty_->writes(), writes + 10) << "the status must not be written every second";
   EXPECT_EQ(UidOf(1), before);
   const Json step = Cluster()["status"]["plan"][0];
   EXPECT_EQ(step["action"], "RestartHungBroker");
-  EXPECT_EQ(step["blockedBy"], "spec.healing.mode is Report: set it to Auto, or do it yourself");
+  EXPECT_EQ(step["blockedBy"], "spec.healing.mode is Report; set it to Auto, or perform the repair manually");
 }
 
 TEST_P(HealTest, TheQuorumIsNeverPutAtRisk) {
@@ -107,7 +107,7 @@ TEST_P(HealTest, ADamagedDiskIsReplacedAndFilled) {
   Damage(1);
   world_.RunFor(absl::Seconds(50));
   EXPECT_EQ(WhyDegraded(), "DiskFailed");
-  EXPECT_EQ(disks_[1], before) << "it may come back";
+  EXPECT_EQ(disks_[1], before) << "the broker may still recover";
   ASSERT_TRUE(Ready({0, 1, 2}, absl::Minutes(2)));
   EXPECT_NE(disks_[1], before);
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));

@@ -49,7 +49,7 @@ void KafkaModel::Start(int32_t id, const std::set<int32_t>& first_voters, Roles 
   broker.cordoned = cordons_.contains(id);
   if (!fresh || !first_voters.contains(id)) return;
   if (!voters_.empty() && voters_.contains(id) && voters_.at(id) != DirectoryOf(id))
-    harm_.push_back(fmt::format("voter {} has formatted itself again as a first one", id));
+    harm_.push_back(fmt::format("voter {} was formatted again as an initial voter", id));
   voters_[id] = DirectoryOf(id);
 }
 
@@ -93,7 +93,7 @@ std::string KafkaModel::WhoNeeds(int32_t id, bool permits) const {
 
 void KafkaModel::Wipe(int32_t id) {
   brokers_[id].disk = 0;
-  if (Holds(id)) harm_.push_back(fmt::format("the disk of broker {} went with replicas on it", id));
+  if (Holds(id)) harm_.push_back(fmt::format("the disk of broker {} was deleted while it held replicas", id));
 }
 
 bool KafkaModel::HasAll(int32_t id, const Partition& partition) const {
@@ -303,10 +303,10 @@ env::Task<Status> KafkaModel::Take(std::string, reconcile::KafkaAction action) {
   const auto happens = [&](double chance) {
     return random_.Below(1000) < static_cast<uint64_t>(chance * 1000);
   };
-  if (happens(fails_before_)) co_return MakeStatus(StatusCode::kUnavailable, "not done");
+  if (happens(fails_before_)) co_return MakeStatus(StatusCode::kUnavailable, "the request was lost");
   if (!Agrees()) co_return MakeStatus(StatusCode::kUnavailable, "the quorum has no leader");
   Status done = std::visit([this](const auto& step) { return Do(step); }, action);
-  if (happens(fails_after_)) co_return MakeStatus(StatusCode::kDeadlineExceeded, "nobody knows");
+  if (happens(fails_after_)) co_return MakeStatus(StatusCode::kDeadlineExceeded, "the response was lost");
   co_return done;
 }
 
@@ -386,10 +386,10 @@ Status KafkaModel::Do(const reconcile::AddVoter& action) {
   // A real leader knows the old directory ID and finds the node alive, so it would accept this mismatch.
   if (brokers_[id].runs && removed_.contains(id) && removed_.at(id) == action.directory &&
       DirectoryOf(id) != action.directory) {
-    harm_.push_back(fmt::format("a disk that is gone becomes voter {}", id));
+    harm_.push_back(fmt::format("voter {} was added with a deleted disk", id));
   }
   if (!brokers_[id].runs || !brokers_[id].controller || DirectoryOf(id) != action.directory)
-    return MakeStatus(StatusCode::kDeadlineExceeded, "it isn't caught up");
+    return MakeStatus(StatusCode::kDeadlineExceeded, "the node has not caught up");
   voters_[id] = action.directory;
   return OkStatus();
 }
@@ -400,15 +400,16 @@ Status KafkaModel::Do(const reconcile::RemoveVoter& action) {
     return MakeStatus(StatusCode::kNotFound, "VOTER_NOT_FOUND");
   removed_[voter->first] = voter->second;
   voters_.erase(voter);
-  if (!Agrees()) harm_.push_back(fmt::format("without voter {} nobody agrees any more", action.id.value()));
+  if (!Agrees())
+    harm_.push_back(fmt::format("removing voter {} left the quorum without a majority", action.id.value()));
   return OkStatus();
 }
 
 Status KafkaModel::Do(const reconcile::UnregisterBroker& action) {
   Broker& broker = brokers_[action.id.value()];
-  if (broker.runs) return MakeStatus(StatusCode::kFailedPrecondition, "it lives");
+  if (broker.runs) return MakeStatus(StatusCode::kFailedPrecondition, "the broker is still running");
   if (Holds(action.id.value()))
-    harm_.push_back(fmt::format("broker {} is forgotten with replicas", action.id.value()));
+    harm_.push_back(fmt::format("broker {} was unregistered while it held replicas", action.id.value()));
   broker.registered = false;
   return OkStatus();
 }

@@ -57,7 +57,9 @@ TEST_P(RollTest, FailingCanaryHaltsRollingRestart) {
   const Json degraded = Degraded();
   EXPECT_EQ(degraded["reason"], "RollHalted") << k8s::WriteJson(degraded, 1);
   const std::string message = degraded["message"];
-  EXPECT_EQ(message.find("The rolling restart has halted: the canary has failed for "), 0U) << message;
+  EXPECT_EQ(
+      message.find("The rolling restart has halted: the canary (a test write and read) has failed for "), 0U)
+      << message;
   EXPECT_NE(message.find("the record is too large"), std::string::npos) << message;
   EXPECT_GE(events_.Count("RollHalted"), 1) << events_.Text();
   const Uids halted = Pods(all);
@@ -68,11 +70,11 @@ TEST_P(RollTest, FailingCanaryHaltsRollingRestart) {
   const int64_t written = faulty_->writes();
   world_.RunFor(absl::Minutes(2));
   EXPECT_EQ(Pods(all), halted);
-  EXPECT_LE(faulty_->writes() - written, 20) << "a status that counts seconds is a write a second";
+  EXPECT_LE(faulty_->writes() - written, 20) << "a status that counts seconds would be written every second";
   kafka_.Refuse("");
   ASSERT_TRUE(Ready(all));
   EXPECT_EQ(Kept(before, Pods(all)), 0);
-  EXPECT_EQ(Kept(halted, Pods(all)), 9 - Kept(before, halted)) << "nobody is restarted twice";
+  EXPECT_EQ(Kept(halted, Pods(all)), 9 - Kept(before, halted)) << "no broker is restarted twice";
   ExpectNoHarm();
 }
 
@@ -99,13 +101,13 @@ TEST_P(RollTest, KeepsMinInSyncReplicasDespiteFaultsAndOperatorRestarts) {
   Faults(false);
   ASSERT_TRUE(Becomes("Ready", all, absl::Minutes(15)));
   EXPECT_EQ(Kept(before, Pods(all)), 0);
-  EXPECT_EQ(kafka_.permitted(), all) << "each was asked for while it served";
+  EXPECT_EQ(kafka_.permitted(), all) << "a permit was requested for each serving broker";
   EXPECT_EQ(kafka_.ReplicasOf("strict").size(), 36U);
   ExpectNoHarm();
   world_.RunFor(absl::Minutes(2));
   const int64_t writes = faulty_->writes();
   world_.RunFor(absl::Minutes(Scaled(1, 10)));
-  EXPECT_EQ(faulty_->writes(), writes) << "nothing changes, yet something is written";
+  EXPECT_EQ(faulty_->writes(), writes) << "the operator wrote although nothing changed";
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, RollTest, testing::ValuesIn(Seeds(1, 6)));

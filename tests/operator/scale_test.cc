@@ -95,7 +95,7 @@ TEST_P(ScaleTest, ThroughFaultsAndRestartsFromEverywhere) {
   world_.RunFor(absl::Seconds(30));
   const int64_t writes = faulty_->writes();
   world_.RunFor(absl::Minutes(10));
-  EXPECT_EQ(faulty_->writes(), writes) << "nothing changes, yet something is written";
+  EXPECT_EQ(faulty_->writes(), writes) << "the operator wrote although nothing changed";
 }
 
 TEST_P(ScaleTest, RemovesBrokersNamedInAnnotation) {
@@ -259,7 +259,7 @@ TEST_P(ScaleTest, ReplacesUnavailableVoterWithSpareBroker) {
   const auto lost = static_cast<int32_t>(GetParam() % 3);
   Ask(4, Json::object(), {{"dohle.dev/fence", std::to_string(lost)}});
   world_.RunFor(absl::Seconds(100));
-  EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2})) << "it may come back";
+  EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2})) << "the broker may still recover";
   world_.RunFor(absl::Seconds(80));
   Ids others = {0, 1, 2, 3};
   others.erase(lost);
@@ -267,7 +267,7 @@ TEST_P(ScaleTest, ReplacesUnavailableVoterWithSpareBroker) {
   Ask(4);
   ASSERT_TRUE(Ready({0, 1, 2, 3}));
   world_.RunFor(absl::Minutes(5));
-  EXPECT_EQ(kafka_.voters(), others) << "nobody has to make room for it";
+  EXPECT_EQ(kafka_.voters(), others) << "no voter is removed for the returning broker";
   ExpectNoHarm();
 }
 

@@ -73,7 +73,7 @@ TEST_F(TopicControllerTest, DropsGroupSomeTimeAfterItsLastTopic) {
   EXPECT_EQ(controller_.groups().size(), 1u);
   world_.Remove("orders");
   ASSERT_TRUE(GoneSoon("orders"));
-  EXPECT_EQ(controller_.groups().size(), 1u) << "what is gone may still be shown by older copies";
+  EXPECT_EQ(controller_.groups().size(), 1u) << "older copies may still refer to the deleted group";
   EXPECT_TRUE(world_.RunUntil([&] { return controller_.groups().empty(); }, absl::Minutes(30)));
   world_.Apply("orders", 2);
   EXPECT_TRUE(ReadySoon("orders"));

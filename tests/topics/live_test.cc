@@ -21,7 +21,7 @@ env::Task<void> Pause() { co_await env::Sleep(absl::Milliseconds(50)); }
 
 TEST(LiveTest, TopicsConfigsOffsetsAndGroups) {
   const char* bootstrap = std::getenv("DOHLE_TEST_BOOTSTRAP");
-  if (bootstrap == nullptr) GTEST_SKIP() << "DOHLE_TEST_BOOTSTRAP isn't set";
+  if (bootstrap == nullptr) GTEST_SKIP() << "DOHLE_TEST_BOOTSTRAP is not set";
   env::PosixEnv::Options posix_options;
   posix_options.event_loops = 1;
   posix_options.own_process = false;

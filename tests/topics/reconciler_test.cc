@@ -71,13 +71,14 @@ TEST_F(ReconcilerTest, WritesNothingWhenNothingChanges) {
   for (int i = 0; i < 20; ++i) world_.Apply(fmt::format("t{}", i), 1);
   world_.StartOperator();
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(ReadySoon(fmt::format("t{}", i)));
-  EXPECT_EQ(world_.api->writes(), 40) << "for each its finalizer and its status";
+  EXPECT_EQ(world_.api->writes(), 40)
+      << "each Topic needs one write for its finalizer and one for its status";
   world_.RunFor(absl::Minutes(5));
   EXPECT_EQ(world_.api->writes(), 40);
   world_.StopOperator();
   world_.StartOperator();
   world_.RunFor(absl::Minutes(2));
-  EXPECT_EQ(world_.api->writes(), 40) << "a new life sees what the one before it did";
+  EXPECT_EQ(world_.api->writes(), 40) << "a restarted operator repeats no writes";
   EXPECT_EQ(world_.events.lines.size(), 20u) << world_.events.Text();
 }
 
@@ -134,7 +135,7 @@ TEST_F(ReconcilerTest, WaitsForMissingCluster) {
   world_.kafka.state = reconcile::KafkaCluster::State::kDeleting;
   ASSERT_TRUE(ReasonSoon("orders", "ClusterNotFound", absl::Seconds(1)));
   world_.Remove("orders");
-  EXPECT_TRUE(GoneSoon("orders", absl::Seconds(2))) << "it holds nothing up";
+  EXPECT_TRUE(GoneSoon("orders", absl::Seconds(2))) << "the deletion is not delayed";
 }
 
 TEST_F(ReconcilerTest, RemovesFinalizerWhenBrokersAreUnreachable) {
@@ -155,7 +156,7 @@ TEST_F(ReconcilerTest, ReportsUnreachableBroker) {
   world_.kafka.bootstrap = "nowhere:9092";
   world_.Apply("new", 1);
   EXPECT_TRUE(ReasonSoon("new", "BrokerUnreachable", absl::Seconds(15)));
-  EXPECT_EQ(world_.Reason("orders"), "Ready") << "it waits before it says so";
+  EXPECT_EQ(world_.Reason("orders"), "Ready") << "the problem is reported only after a delay";
   EXPECT_TRUE(ReasonSoon("orders", "BrokerUnreachable", absl::Seconds(60)));
   world_.kafka.bootstrap = "broker-1:9092";
   EXPECT_TRUE(ReadySoon("orders", absl::Seconds(10)));
@@ -240,8 +241,9 @@ TEST_F(ReconcilerTest, DiscardsUnreportedOutageAfterRecovery) {
   std::vector<kafka::client::TopicConfigChange> changes = {{"orders", {{"retention.ms", "5"}}}};
   ASSERT_TRUE(world_.Do(world_.admin().AlterTopicConfigs(changes))[0].ok());
   world_.RunFor(absl::Seconds(70));
-  EXPECT_EQ(world_.events.Count("ConfigDriftMended"), 1) << "it was settled, so it was somebody else:\n"
-                                                         << world_.events.Text();
+  EXPECT_EQ(world_.events.Count("ConfigDriftMended"), 1)
+      << "the topic was settled, so the change came from outside:\n"
+      << world_.events.Text();
 }
 
 // ---- Many Topics

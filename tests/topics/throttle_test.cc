@@ -87,7 +87,7 @@ TEST_F(TopicThrottleTest, AppliesForWholeCopyAndSurvivesOperatorRestart) {
   for (const char* broker : {"1", "2"}) SetRates(broker, "1000");
   world_.Apply("orders", 1, {}, "Delete", 2);
   world_.RunFor(absl::Seconds(20));
-  EXPECT_TRUE(Copies()) << "faster than the brokers may";
+  EXPECT_TRUE(Copies()) << "the copy finished faster than the throttle allows";
   EXPECT_EQ(Rates(), kOurs);
   EXPECT_EQ(ConfigOfTopic(), kThrottledTopic);
 

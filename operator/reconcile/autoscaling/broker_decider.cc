@@ -8,6 +8,7 @@
 
 #include "operator/api/quantity.h"
 #include "operator/reconcile/autoscaling/figures.h"
+#include "operator/reconcile/message_text.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
@@ -37,14 +38,14 @@ struct Target {
 
 const Target kBytes = {reason::kBytes, [](const BrokerReading& reading) { return reading.bytes_per_second; },
                        [](int32_t telling, double mean, double target) {
-                         return fmt::format("{} brokers carry {} each on average, {} are asked for", telling,
-                                            PerSecond(mean), PerSecond(target));
+                         return fmt::format("The average traffic of {} is {}, and the target is {}.",
+                                            CountText(telling, "broker"), PerSecond(mean), PerSecond(target));
                        }};
 const Target kCpu = {reason::kCpu, [](const BrokerReading& reading) { return reading.cpu_share; },
                      [](int32_t telling, double mean, double target) {
                        return fmt::format(
-                           "{} brokers take {:.0f} % of their CPU on average, {:.0f} % are asked for",
-                           telling, 100 * mean, 100 * target);
+                           "The average CPU usage of {} is {:.0f} %, and the target is {:.0f} %.",
+                           CountText(telling, "broker"), 100 * mean, 100 * target);
                      }};
 const Target kDisk = {reason::kDisk,
                       [](const BrokerReading& reading) -> std::optional<double> {
@@ -54,8 +55,8 @@ const Target kDisk = {reason::kDisk,
                       },
                       [](int32_t telling, double mean, double target) {
                         return fmt::format(
-                            "the volumes of {} brokers are {:.0f} % full on average, {:.0f} % are asked for",
-                            telling, 100 * mean, 100 * target);
+                            "The average disk usage of {} is {:.0f} %, and the target is {:.0f} %.",
+                            CountText(telling, "broker"), 100 * mean, 100 * target);
                       }};
 
 BrokerState::Call Smooth(BrokerState::Call now, int64_t now_ms, BrokerState::Smoothed& smoothed) {
@@ -124,29 +125,34 @@ std::optional<BrokerDecision> ScaleOut(const BrokerLimits& limits, const BrokerO
   if (now <= seen.brokers) return std::nullopt;
   if (seen.brokers >= limits.most) {
     return Decision(false, seen.brokers, reason::kAtMost,
-                    fmt::format("{}; maxBrokers is {}", call.note, limits.most));
+                    fmt::format("{} No broker is added, because spec.autoscaling.maxBrokers is {}. Raise it "
+                                "to allow more brokers.",
+                                call.note, limits.most));
   }
   const auto all_through = state.least_called.Least(limits.out_after_ms);
   if (all_through.value_or(0) <= seen.brokers) {
     return Decision(false, seen.brokers, reason::kStabilizing,
-                    fmt::format("{}; more brokers must have been called for all through {}", call.note,
-                                Seconds(limits.out_after_ms)));
+                    fmt::format("{} Brokers will be added once the load has stayed above the target for {}.",
+                                call.note, Seconds(limits.out_after_ms)));
   }
   if (state.scaled_out && CoolsDown(limits, seen, state)) {
-    return Decision(
-        false, seen.brokers, reason::kCooldown,
-        fmt::format("{}; brokers were added less than {} ago", call.note, Seconds(limits.cooldown_ms)));
+    return Decision(false, seen.brokers, reason::kCooldown,
+                    fmt::format("{} No broker is added yet, because brokers were added less than {} ago.",
+                                call.note, Seconds(limits.cooldown_ms)));
   }
   const int32_t lately = state.least_called.Least(limits.out_after_ms / 3).value_or(*all_through);
   const int32_t wanted = std::min(lately, limits.most);
-  return Decision(true, wanted, call.reason, fmt::format("{}: {} brokers do", call.note, lately));
+  return Decision(true, wanted, call.reason,
+                  fmt::format("{} The load needs {}.", call.note, CountText(lately, "broker")));
 }
 
 BrokerDecision ScaleIn(const BrokerLimits& limits, const BrokerObservation& seen, const BrokerState& state,
                        const Called& call) {
   const int32_t least = std::max(limits.least, seen.most_replicas);
   const auto within = [&] {
-    return Decision(false, seen.brokers, reason::kWithin, fmt::format("{} brokers do", seen.brokers));
+    return Decision(false, seen.brokers, reason::kWithin,
+                    fmt::format("The cluster keeps its size of {}, which is enough for its load.",
+                                CountText(seen.brokers, "broker")));
   };
   if (std::max(ForScaleIn(call), least) >= seen.brokers) return within();
   const std::optional<int32_t> most = state.most_called.Greatest(limits.in_after_ms);
@@ -156,16 +162,18 @@ BrokerDecision ScaleIn(const BrokerLimits& limits, const BrokerObservation& seen
   if (state.most_called.Greatest(limits.in_after_ms - limits.in_after_ms / 10) < most) return within();
   const int32_t wanted = std::max(*most, least);
   if (CoolsDown(limits, seen, state)) {
-    return Decision(false, seen.brokers, reason::kCooldown,
-                    fmt::format("{}; the number of brokers was changed less than {} ago", call.note,
-                                Seconds(limits.cooldown_ms)));
+    return Decision(
+        false, seen.brokers, reason::kCooldown,
+        fmt::format("{} No broker is removed yet, because the number of brokers changed less than {} ago.",
+                    call.note, Seconds(limits.cooldown_ms)));
   }
   if (!seen.no_scale_in.empty()) {
-    return Decision(false, seen.brokers, reason::kBusy, fmt::format("{}; {}", call.note, seen.no_scale_in));
+    return Decision(false, seen.brokers, reason::kBusy,
+                    fmt::format("{} No broker is removed yet, because {}.", call.note, seen.no_scale_in));
   }
-  return Decision(
-      true, wanted, reason::kFewerDo,
-      fmt::format("{}: {} brokers have done for {}", call.note, wanted, Seconds(limits.in_after_ms)));
+  return Decision(true, wanted, reason::kFewerDo,
+                  fmt::format("{} The load has needed at most {} for {}.", call.note,
+                              CountText(wanted, "broker"), Seconds(limits.in_after_ms)));
 }
 
 void NoticeChange(const BrokerObservation& seen, BrokerState& state) {
@@ -199,15 +207,21 @@ BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation
   NoticeChange(seen, state);
   // The configured bounds apply without stabilization or cooldown. Only safety can delay them.
   if (seen.brokers < limits.least) {
-    return Decision(true, limits.least, reason::kLeast, fmt::format("minBrokers is {}", limits.least));
+    return Decision(
+        true, limits.least, reason::kLeast,
+        fmt::format("The cluster has fewer brokers than spec.autoscaling.minBrokers, which is {}.",
+                    limits.least));
   }
   if (seen.brokers > limits.most) {
-    const std::string note = fmt::format("maxBrokers is {}", limits.most);
+    const std::string note = fmt::format(
+        "The cluster has more brokers than spec.autoscaling.maxBrokers, which is {}.", limits.most);
     if (seen.no_scale_in.empty()) return Decision(true, limits.most, reason::kMost, note);
-    return Decision(false, seen.brokers, reason::kBusy, fmt::format("{}; {}", note, seen.no_scale_in));
+    return Decision(false, seen.brokers, reason::kBusy,
+                    fmt::format("{} No broker is removed yet, because {}.", note, seen.no_scale_in));
   }
   const Calls calls = CallsOf(limits, seen, state);
-  if (!calls.out) return Decision(false, seen.brokers, reason::kNoData, "nothing is known of its load yet");
+  if (!calls.out)
+    return Decision(false, seen.brokers, reason::kNoData, "The load has not been measured yet.");
   const int64_t keep_ms = std::max(limits.out_after_ms, limits.in_after_ms);
   state.least_called.Add(seen.time_ms, ForScaleOut(*calls.out, seen.brokers), keep_ms, kMostGapMs);
   state.most_called.Add(seen.time_ms, ForScaleIn(*calls.in), keep_ms, kMostGapMs);

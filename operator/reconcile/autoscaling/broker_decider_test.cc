@@ -119,7 +119,7 @@ TEST(BrokerDecider, AStepUpIsFollowedAfterTheStabilization) {
   EXPECT_EQ(cluster.changes_[0].reason, broker_reason::kBytes);
   EXPECT_GE(cluster.changes_[0].time_ms - kHourMs, kMinuteMs);
   EXPECT_LE(cluster.changes_[0].time_ms - kHourMs, kMinuteMs + 20 * kSecondMs);
-  EXPECT_THAT(cluster.changes_[0].note, HasSubstr("50.0 MiB/s are asked for"));
+  EXPECT_THAT(cluster.changes_[0].note, HasSubstr("the target is 50.0 MiB/s"));
 }
 
 TEST(BrokerDecider, AStepDownIsFollowedAfterItsOwnStabilization) {
@@ -190,7 +190,8 @@ TEST(BrokerDecider, ScalesOnCpuUsage) {
   ASSERT_EQ(cluster.changes_.size(), 2U);
   EXPECT_EQ(cluster.changes_[0].to, 5);  // 2.4 / 0.5
   EXPECT_EQ(cluster.changes_[0].reason, broker_reason::kCpu);
-  EXPECT_THAT(cluster.changes_[0].note, HasSubstr("3 brokers take 80 % of their CPU on average, 50 %"));
+  EXPECT_THAT(cluster.changes_[0].note,
+              HasSubstr("The average CPU usage of 3 brokers is 80 %, and the target is 50 %"));
   EXPECT_EQ(cluster.changes_[1].to, 3);
   EXPECT_GE(cluster.changes_[1].time_ms - kHourMs, 30 * kMinuteMs);
 }
@@ -202,7 +203,8 @@ TEST(BrokerDecider, ScalesOutWithoutCooldownAfterScaleIn) {
   const int64_t removed_ms = cluster.changes_[0].time_ms;
   cluster.Run(kHourMs, Step(2, 7, removed_ms + kPeriodMs));
   ASSERT_EQ(cluster.changes_.size(), 2U);
-  EXPECT_LE(cluster.changes_[1].time_ms - removed_ms, kMinuteMs + 30 * kSecondMs) << "within the cooldown";
+  EXPECT_LE(cluster.changes_[1].time_ms - removed_ms, kMinuteMs + 30 * kSecondMs)
+      << "the cooldown has not ended yet";
 }
 
 TEST(BrokerDecider, ABusyClusterLosesNoBroker) {

@@ -12,6 +12,7 @@
 #include "operator/api/time_text.h"
 #include "operator/reconcile/autoscaling/broker_inputs.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
+#include "operator/reconcile/message_text.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
@@ -60,15 +61,17 @@ std::string WhyNoScaleIn(const ClusterResource& cluster) {
   const api::ClusterStatus& status = cluster.status;
   if (status.observed_generation != cluster.meta.generation) return "the Cluster's spec has just changed";
   if (status.ready_replicas < cluster.spec.brokers) {
-    return fmt::format("{} of {} brokers are ready", status.ready_replicas, cluster.spec.brokers);
+    return fmt::format("only {} of {} brokers are ready", status.ready_replicas, cluster.spec.brokers);
   }
   if (status.offline_partitions > 0) {
-    return fmt::format("{} partitions have no leader", status.offline_partitions);
+    return fmt::format("the cluster has {} without a leader",
+                       CountText(status.offline_partitions, "partition"));
   }
   if (status.under_replicated_partitions > 0) {
-    return fmt::format("{} partitions lack replicas in sync", status.under_replicated_partitions);
+    return fmt::format("the cluster has {}",
+                       CountText(status.under_replicated_partitions, "under-replicated partition"));
   }
-  if (status.phase != "Ready") return fmt::format("the Cluster is {}", status.phase);
+  if (status.phase != "Ready") return fmt::format("the Cluster's phase is {}", status.phase);
   return "";
 }
 
@@ -198,9 +201,10 @@ env::Task<void> BrokerScaler::Act(Ref resource, Cluster* cluster, BrokerDecision
                        decision.wanted <= status.wanted && NowMs() - cluster->written_ms < kAdviceMs;
   if (advised) co_return;
   if (decision.scale && dry_run) {
-    parts_.events.Normal(k8s::kClusters, resource->meta, "ScalingAdvised", "Scale",
-                         fmt::format("{} brokers are advised in place of {}: {}", decision.wanted,
-                                     resource->spec.brokers, decision.note));
+    parts_.events.Normal(
+        k8s::kClusters, resource->meta, "ScalingAdvised", "Scale",
+        fmt::format("Autoscaling would scale from {} to {} brokers, but spec.autoscaling.dryRun is true. {}",
+                    resource->spec.brokers, decision.wanted, decision.note));
   }
   if (decision.reason == broker_reason::kAtMost) {
     parts_.events.Warning(k8s::kClusters, resource->meta, "AtMaxBrokers", "Scale", decision.note);
@@ -227,14 +231,16 @@ env::Task<void> BrokerScaler::Scale(Ref resource, Cluster* cluster, BrokerDecisi
   if (!written.ok()) {
     cluster->retry_ms = NowMs() + kRetryMs;
     decision->scale = false;
-    decision->note += fmt::format("; the API server refuses it: {}", Message(written.status()));
+    decision->note +=
+        fmt::format(" The number of brokers could not be changed: {}", Message(written.status()));
     parts_.events.Warning(k8s::kClusters, resource->meta, "ScalingFailed", "Scale", decision->note);
     co_return;
   }
   const bool out = decision->wanted > before;
-  parts_.events.Normal(k8s::kClusters, resource->meta, out ? "ScaledOut" : "ScaledIn", "Scale",
-                       fmt::format("From {} to {} brokers: {}", before, decision->wanted, decision->note));
-  log::Info("operator", "cluster {}: autoscaling from {} to {} brokers: {}", ToString(name), before,
+  parts_.events.Normal(
+      k8s::kClusters, resource->meta, out ? "ScaledOut" : "ScaledIn", "Scale",
+      fmt::format("Scaled from {} to {} brokers. {}", before, decision->wanted, decision->note));
+  log::Info("operator", "Cluster {}: Scaled from {} to {} brokers. {}", ToString(name), before,
             decision->wanted, decision->note);
 }
 
@@ -250,7 +256,7 @@ env::Task<void> BrokerScaler::WriteStatus(Ref resource, std::optional<api::Autos
   const StatusOr<k8s::Json> written =
       co_await parts_.client.Apply(k8s::kClusters, std::move(object), std::move(options));
   if (!written.ok() && !absl::IsNotFound(written.status())) {
-    log::Warning("operator", "cluster {}: status.autoscaling: {}", ToString(resource->meta.name),
+    log::Warning("operator", "Cluster {}: Cannot write status.autoscaling: {}", ToString(resource->meta.name),
                  Message(written.status()));
   }
 }

@@ -216,9 +216,10 @@ TEST(PartitionDecider, DaysUnderNoiseTakeFewDecisions) {
     topic.Run(2 * kDayMs, shape, noise);
     const double most_decisions = 2 + std::log(std::max(peak, 2.0)) / std::log(1.5);
     EXPECT_LE(static_cast<double>(topic.growths_.size()), most_decisions);
-    EXPECT_GE(topic.partitions_, 0.85 * peak) << "too few for the peak";
+    EXPECT_GE(topic.partitions_, 0.85 * peak) << "there are too few partitions for the peak";
     // The last step starts below the required size and may overshoot it by half.
-    EXPECT_LE(topic.partitions_, 1.5 * topic.sustained_ + 1) << "more than any load asked for";
+    EXPECT_LE(topic.partitions_, 1.5 * topic.sustained_ + 1)
+        << "there are more partitions than any load needed";
   }
 }
 
@@ -232,7 +233,8 @@ TEST(PartitionDecider, StopsGrowingUnderRepeatedRecordedLoad) {
     const size_t growths = topic.growths_.size();
     EXPECT_LE(static_cast<double>(growths), 2 + std::log(std::max(topic.sustained_, 1.0)) / std::log(1.5));
     EXPECT_GE(topic.partitions_, mean);
-    EXPECT_LE(topic.partitions_, 1.5 * topic.sustained_ + 1) << "more than any load asked for";
+    EXPECT_LE(topic.partitions_, 1.5 * topic.sustained_ + 1)
+        << "there are more partitions than any load needed";
     topic.Run(kDayMs, load);
     EXPECT_EQ(topic.growths_.size(), growths);
   }

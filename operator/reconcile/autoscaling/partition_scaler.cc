@@ -244,8 +244,8 @@ bool PartitionScaler::Decide(Topic& topic, const api::TopicAutoscaling& autoscal
   if (now.grow) {
     topic.scaling.partitions = std::max(topic.scaling.partitions, now.wanted);
     topic.asked_ms = seen.time_ms;
-    log::Info("operator", "autoscaling asks for {} partitions in place of {}: {}", now.wanted,
-              seen.partitions, now.note);
+    log::Info("operator", "Autoscaling requests {} partitions instead of {}. {}", now.wanted, seen.partitions,
+              now.note);
   } else if (topic.scaling.partitions > seen.partitions && seen.time_ms - topic.asked_ms < kAskedForMs) {
     // The partitions have not been added yet, so keep the decision that requested them.
     topic.scaling.decision = before;

@@ -27,7 +27,7 @@ std::vector<double> Read(Recorded figure) {
     for (int column = 0; column <= static_cast<int>(figure); ++column) std::getline(fields, field, ',');
     values.push_back(std::stod(field));
   }
-  EXPECT_GT(values.size(), 300U) << "seconds that were recorded";
+  EXPECT_GT(values.size(), 300U) << "too few seconds were recorded";
   if (values.empty()) values.push_back(1);
   return values;
 }

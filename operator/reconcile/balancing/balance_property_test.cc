@@ -83,7 +83,7 @@ void ExpectSound(const Topology& before, const Topology& after, const BalanceGoa
   for (size_t p = 0; p < after.partitions.size(); ++p) {
     const PartitionPlace &was = before.partitions[p], &is = after.partitions[p];
     const std::set<NodeId> distinct(is.replicas.begin(), is.replicas.end());
-    EXPECT_EQ(distinct.size(), is.replicas.size()) << "twice on a broker";
+    EXPECT_EQ(distinct.size(), is.replicas.size()) << "a broker has two replicas of one partition";
     const auto factor = goals.replication_factors.find(before.topics[was.topic].name);
     const size_t wanted =
         factor == goals.replication_factors.end() ? was.replicas.size() : static_cast<size_t>(factor->second);
@@ -98,10 +98,10 @@ void ExpectSound(const Topology& before, const Topology& after, const BalanceGoa
     }
     for (const NodeId id : is.replicas) {
       if (Has(was.replicas, id)) {
-        EXPECT_FALSE(plan.blocks.empty() && Has(goals.drained, id)) << "not emptied";
+        EXPECT_FALSE(plan.blocks.empty() && Has(goals.drained, id)) << "the broker was not drained";
         continue;
       }
-      EXPECT_FALSE(Has(goals.drained, id)) << "moved to what is emptied";
+      EXPECT_FALSE(Has(goals.drained, id)) << "a replica moved to a drained broker";
       copied += was.bytes;
     }
   }
@@ -126,7 +126,7 @@ TEST(BalancePropertyTest, HardGoalsHoldAndNothingIsLeftToPlan) {
     const BalancePlan again = MakeBalancePlan(reached, goals);
     EXPECT_TRUE(again.moves.empty() && again.elect.empty()) << ToText(reached, again);
     EXPECT_EQ(again.blocks, plan.blocks);
-    EXPECT_EQ(MakeBalancePlan(topology, goals).moves, plan.moves) << "another plan the second time";
+    EXPECT_EQ(MakeBalancePlan(topology, goals).moves, plan.moves) << "planning twice gave different plans";
   });
 }
 
@@ -158,7 +158,8 @@ TEST(BalancePropertyTest, DisksStayBelowTheirLimit) {
       if (plan.blocks.empty()) {
         EXPECT_LE(now, limit);
       }
-      EXPECT_LE(now, fullest * static_cast<double>(broker.disk_bytes) + 1) << "fuller than any was";
+      EXPECT_LE(now, fullest * static_cast<double>(broker.disk_bytes) + 1)
+          << "a disk is fuller than any disk was before";
     }
     EXPECT_TRUE(MakeBalancePlan(reached, {}).moves.empty());
   });
@@ -340,7 +341,7 @@ TEST(BalancePropertyTest, WavesConvergeDespiteBrokerFailures) {
       running.Begin(plan, wave);
       running.Turn();
     }
-    EXPECT_TRUE(done) << "doesn't come to an end";
+    EXPECT_TRUE(done) << "balancing does not converge";
     EXPECT_LE(running.copied(), planned + planned / 2 + 2 * biggest);
     const BalancePlan rest = MakeBalancePlan(running.topology(), goals);
     if (!rest.blocks.empty()) return;

@@ -29,9 +29,9 @@ TEST_F(CopyPermitsTest, SucceedsOnlyIfAllTopicsArePermitted) {
   EXPECT_TRUE(permits_.Ask("ns/a", {"t"}));
   permits_.Permit("ns/a", {"u"});
   EXPECT_TRUE(permits_.Ask("ns/a", {"t", "u"}));
-  EXPECT_EQ(woken_.size(), 2U) << "who may has nobody woken";
+  EXPECT_EQ(woken_.size(), 2U) << "a permitted copy causes no notification";
   EXPECT_EQ(permits_.Asked("ns/a"), (Names{"t", "u"}))
-      << "the throttle stays until it is seen that they copy";
+      << "the throttle stays until the copy has been observed";
 }
 
 TEST_F(CopyPermitsTest, PermitExpiresUnlessRequestedAgain) {
@@ -39,7 +39,7 @@ TEST_F(CopyPermitsTest, PermitExpiresUnlessRequestedAgain) {
   permits_.Permit("ns/a", {"t"});
   world_.RunFor(kCopyPermitKept);
   EXPECT_EQ(permits_.Asked("ns/a"), Names());
-  EXPECT_FALSE(permits_.Ask("ns/a", {"t"})) << "the throttle may have been taken away";
+  EXPECT_FALSE(permits_.Ask("ns/a", {"t"})) << "the throttle may have been removed";
 }
 
 }  // namespace

@@ -30,15 +30,17 @@ std::vector<double> Shares(const std::string& racks, std::vector<double> partiti
 
 TEST(FairSharesTest, AreEvenWhereRacksAllowIt) {
   using List = std::vector<double>;
-  EXPECT_EQ(Shares("xxxx", {0, 0, 12}), (List{9, 9, 9, 9})) << "one rack is as good as none";
+  EXPECT_EQ(Shares("xxxx", {0, 0, 12}), (List{9, 9, 9, 9})) << "a single rack is treated like no racks";
   EXPECT_EQ(Shares("abc", {0, 0, 12}), (List{12, 12, 12}));
   EXPECT_EQ(Shares("aabbcc", {4, 4, 4}), (List{4, 4, 4, 4, 4, 4}));
   EXPECT_EQ(Shares("abca", {0, 0, 12}), (List{6, 12, 12, 6}));
-  EXPECT_EQ(Shares("abca", {0, 12}), (List{6, 6, 6, 6})) << "one in rack a, the other in b or c";
-  EXPECT_EQ(Shares("abca", {6, 0, 6}), (List{6, 6, 6, 6})) << "single replicas make up for it";
-  EXPECT_EQ(Shares("abca", {2, 0, 6}), (List{4, 6, 6, 4})) << "as far as there are any";
+  EXPECT_EQ(Shares("abca", {0, 12}), (List{6, 6, 6, 6}))
+      << "one replica is in rack a, and the other is in rack b or c";
+  EXPECT_EQ(Shares("abca", {6, 0, 6}), (List{6, 6, 6, 6})) << "partitions with a single replica compensate";
+  EXPECT_EQ(Shares("abca", {2, 0, 6}), (List{4, 6, 6, 4}))
+      << "the compensation is limited by the number of single replicas";
   EXPECT_EQ(Shares("aaab", {0, 0, 12}), (List{8, 8, 8, 12})) << "two of three are in rack a";
-  EXPECT_EQ(Shares("aab", {0, 0, 0, 6}), (List{8, 8, 8})) << "more than there are brokers";
+  EXPECT_EQ(Shares("aab", {0, 0, 0, 6}), (List{8, 8, 8})) << "there are more replicas than brokers";
 }
 
 // Returns random topics whose partitions have one replica on a random broker of each rack.

@@ -12,11 +12,11 @@
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/balancing/balance_summary.h"
 #include "operator/reconcile/balancing/balance_wave.h"
-#include "operator/reconcile/balancing/message_text.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
 #include "operator/reconcile/byte_size_text.h"
 #include "operator/reconcile/cluster/cluster_objects.h"
 #include "operator/reconcile/cluster/occupancy.h"
+#include "operator/reconcile/message_text.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {

@@ -127,7 +127,7 @@ TEST_F(BalanceStepsTest, ReportsBlockedGoals) {
       ToText(drain.steps),
       "MoveReplicas Broker/2: 1 replica must still move to the remaining brokers | blocked: topic a needs 3 "
       "replicas, but only 2 brokers would remain; keep more brokers or lower the replication factor\n");
-  EXPECT_FALSE(drain.steps[0].background || drain.steps[0].awaited) << "somebody has to do something";
+  EXPECT_FALSE(drain.steps[0].background || drain.steps[0].awaited) << "the user must intervene";
   const BalanceSteps racks = Plan("broker 0 rack=a\nbroker 1 rack=b fenced\ntopic a\na-0 0,2\n");
   ASSERT_FALSE(racks.steps.empty());
   for (const PlannedStep& step : racks.steps) EXPECT_TRUE(step.background);
@@ -204,7 +204,7 @@ TEST_F(BalanceStepsTest, TheThrottleComesFirstAndGoesLast) {
   const ThrottleSight set = {.ours = 50'000'000};
   EXPECT_EQ(ConfigsText(Plan(kUneven, kThrottled, set)),
             "brokers 50000000\nwait: the replication throttle must be set first\n")
-      << "what topics have isn't known yet";
+      << "the topic configurations are not known yet";
   throttled_topics_.emplace();
   const std::string begun = ConfigsText(Plan(kUneven, kThrottled, set));
   EXPECT_EQ(begun,
@@ -241,20 +241,23 @@ TEST_F(BalanceStepsTest, DoesNotRestoreRemovedThrottle) {
 TEST_F(BalanceStepsTest, ThrottlesReassignmentsOfOtherTools) {
   EXPECT_EQ(Plan(kMoving, kThrottled).throttle, 50'000'000);
   EXPECT_EQ(Plan(kMoving, R"({"throttle":"Off"})").throttle, 0);
-  EXPECT_EQ(Plan(kMoving, R"({"throttle":"Auto"})").throttle, 100'000'000) << "four fifths of 125M";
-  EXPECT_EQ(TestCluster("{}").spec.balance.throttle, api::kAutoThrottle) << "who says nothing has one";
+  EXPECT_EQ(Plan(kMoving, R"({"throttle":"Auto"})").throttle, 100'000'000)
+      << "the throttle is four fifths of 125M";
+  EXPECT_EQ(TestCluster("{}").spec.balance.throttle, api::kAutoThrottle)
+      << "the throttle is automatic by default";
 }
 
 TEST_F(BalanceStepsTest, PermitsTopicCopiesOnceThrottleIsSet) {
   constexpr char kCalm[] = "broker 0\nbroker 1\ntopic orders\norders-0 0\norders-1 1\n";
   using Names = std::set<std::string>;
   ThrottleSight sight = {.awaited_by = {"orders", "new"}};
-  EXPECT_EQ(Plan(kCalm, "{}", sight).permitted, sight.awaited_by) << "none is wanted";
+  EXPECT_EQ(Plan(kCalm, "{}", sight).permitted, sight.awaited_by) << "no throttle is configured";
   BalanceSteps planned = Plan(kCalm, kThrottled, sight);
   EXPECT_EQ(ConfigsText(planned), "brokers 50000000\n");
   EXPECT_EQ(planned.permitted, Names());
   sight.ours = 50'000'000;
-  EXPECT_EQ(Plan(kCalm, kThrottled, sight).permitted, Names()) << "what topics have isn't known yet";
+  EXPECT_EQ(Plan(kCalm, kThrottled, sight).permitted, Names())
+      << "the topic configurations are not known yet";
   throttled_topics_.emplace();
   planned = Plan(kCalm, kThrottled, sight);
   EXPECT_EQ(ConfigsText(planned),
@@ -264,7 +267,7 @@ TEST_F(BalanceStepsTest, PermitsTopicCopiesOnceThrottleIsSet) {
   throttled_topics_ = Topics{{"orders", "*"}};
   planned = Plan(kCalm, kThrottled, sight);
   EXPECT_EQ(ConfigsText(planned), "brokers 50000000\n");
-  EXPECT_EQ(planned.permitted, Names{"orders"}) << "the other isn't seen yet";
+  EXPECT_EQ(planned.permitted, Names{"orders"}) << "the other topic has not been observed yet";
   sight.others = true;
   EXPECT_EQ(Plan(kCalm, kThrottled, sight).permitted, sight.awaited_by);
 }
@@ -280,14 +283,14 @@ TEST_F(BalanceStepsTest, ThrottlesRecoveryOfLostDiskUntilInSync) {
     broker.bytes = static_cast<int64_t>(gib * (1 << 30));
     return RefilledTopics(text.topology);
   };
-  EXPECT_EQ(refilled(1), Names()) << "it doesn't tell what it has";
+  EXPECT_EQ(refilled(1), Names()) << "the broker does not report its replicas";
   for (BrokerPlace& each : text.topology.brokers) each.log_dirs.emplace_back();
   EXPECT_EQ(refilled(1), Names{"a"});
-  EXPECT_EQ(refilled(2), Names()) << "it was away for a while";
+  EXPECT_EQ(refilled(2), Names()) << "the broker was only down for a while";
   text.topology.throttled_topics = Topics{{"a", "*"}};
   EXPECT_EQ(refilled(2), Names{"a"});
   broker.fenced = true;
-  EXPECT_EQ(refilled(1), Names()) << "nothing is copied to it";
+  EXPECT_EQ(refilled(1), Names()) << "nothing is copied to the broker";
   broker.fenced = false;
   // The throttle is set in the same steps as for any other copy.
   broker.bytes = 0;
@@ -307,10 +310,11 @@ TEST_F(BalanceStepsTest, AutoThrottleUsesSpareNetworkCapacity) {
   const auto throttle = [&](double busiest, int64_t set = 0, double to_keep_up = 0) {
     return Plan(kMoving, kAuto, {.ours = set, .busiest_broker = busiest, .to_keep_up = to_keep_up}).throttle;
   };
-  EXPECT_EQ(throttle(0), 100'000'000) << "four fifths of 125M";
+  EXPECT_EQ(throttle(0), 100'000'000) << "the throttle is four fifths of 125M";
   EXPECT_EQ(throttle(75e6), 40'000'000);
-  EXPECT_EQ(throttle(200e6), 40'000'000) << "a network that takes more than it is said to";
-  EXPECT_EQ(throttle(120e6, 0, 30e6), 60'000'000) << "a copy that clients outrun is never done";
+  EXPECT_EQ(throttle(200e6), 40'000'000) << "the traffic exceeds the configured bandwidth";
+  EXPECT_EQ(throttle(120e6, 0, 30e6), 60'000'000)
+      << "a copy that is slower than the producers would never finish";
   // Small fluctuations of the load do not change the throttle.
   EXPECT_EQ(throttle(68e6, 40'000'000), 40'000'000);
   EXPECT_EQ(throttle(82e6, 40'000'000), 40'000'000);

@@ -70,7 +70,7 @@ TEST_F(ClusterHealingTest, DamagedUntilItHasBeenReady) {
     "containerStatuses":[{"name":"broker","started":false,"restartCount":2,
       "state":{"running":{}},"lastState":{"terminated":{"exitCode":3}}}]}})";
   Change(k8s::kPods, "quickstart-broker-1", kEnded);
-  EXPECT_TRUE(See(1).damaged) << "it runs for a moment";
+  EXPECT_TRUE(See(1).damaged) << "the container runs only briefly";
   EXPECT_FALSE(See(0).damaged);
   Change(k8s::kPods, "quickstart-broker-1",
          R"({"status":{"containerStatuses":[{"name":"broker","started":true,
@@ -109,7 +109,8 @@ TEST_F(ClusterHealingTest, DetectsLostVolumeAndLostNode) {
   EXPECT_EQ(See(0).claims[0].node, "n0");
   EXPECT_EQ(See(0).claims[0].node_state, NodeState::kUnknown);
   nodes_.by_name["n0"] = NodeState::kGone;
-  EXPECT_EQ(See(0).claims[0].node_state, NodeState::kUnknown) << "its volume may be had elsewhere";
+  EXPECT_EQ(See(0).claims[0].node_state, NodeState::kUnknown)
+      << "the volume may be available on another Node";
   nodes_.local_claims.insert({"ns", "data-quickstart-0"});
   EXPECT_EQ(See(0).claims[0].node_state, NodeState::kGone);
   EXPECT_FALSE(See(0).no_node_for_volume);
@@ -143,9 +144,9 @@ TEST_F(ClusterHealingTest, StepsComeFirstAndOnlyOnce) {
   steps.front().shown.action = "RestartBroker";
   AddHealing(plan, cluster_, kNowMs, &steps);
   ASSERT_EQ(steps.size(), 3U);
-  EXPECT_EQ(steps[0].grace_s, 0) << "by force";
+  EXPECT_EQ(steps[0].grace_s, 0) << "the Pod is deleted by force";
   EXPECT_EQ(steps[0].shown.object, "Pod/quickstart-broker-1");
-  EXPECT_EQ(steps[1].restarts, NodeId(1)) << "one that serves is asked for first";
+  EXPECT_EQ(steps[1].restarts, NodeId(1)) << "a serving broker needs a restart permit";
   EXPECT_NE(steps[1].action, nullptr);
   EXPECT_EQ(steps[1].grace_s, std::nullopt);
   EXPECT_EQ(steps[2].shown.action, "RestartBroker");

@@ -94,18 +94,18 @@ void Planner::Want(const DesiredObject& desired) {
   wanted_.insert({desired.resource.plural, name});
   const OwnedObject* object = Live(desired.resource, name);
   if (object == nullptr) {
-    Apply(desired, name, "it doesn't exist yet").fresh = true;
+    Apply(desired, name, "the object does not exist yet").fresh = true;
     return;
   }
   if (!Ours(desired.resource, object->meta)) {
-    Apply(desired, name, "it is needed").shown.blocked_by =
-        fmt::format("there is a {} of that name which this Cluster didn't make: delete or rename it",
-                    desired.resource.kind);
+    Apply(desired, name, "the Cluster needs the object").shown.blocked_by = fmt::format(
+        "a {} with this name already exists and does not belong to this Cluster; delete or rename it",
+        desired.resource.kind);
     return;
   }
   if (object->meta.deleting()) {
-    PlannedStep& again = Apply(desired, name, "it is being deleted and is needed again");
-    again.shown.blocked_by = "it is still being deleted";
+    PlannedStep& again = Apply(desired, name, "the object must be recreated");
+    again.shown.blocked_by = "the old object is still being deleted";
     again.awaited = true;
     return;
   }
@@ -127,7 +127,7 @@ void Planner::Change(const DesiredObject& desired, const OwnedObject& object) {
   const bool config = desired.resource == k8s::kConfigMaps && path->starts_with("data.");
   PlannedStep& step = Apply(desired, object.meta.name,
                             config ? "the brokers' configuration has changed"
-                                   : fmt::format("{} differs from what is asked", *path));
+                                   : fmt::format("{} differs from the desired value", *path));
   // Readiness does not wait for the PodDisruptionBudget, which follows the state of the replicas, or for the
   // metadata of claims and Pods.
   const bool noted = (desired.resource == k8s::kPersistentVolumeClaims || desired.resource == k8s::kPods) &&
@@ -140,11 +140,12 @@ std::string WhyRestarted(const Json& desired, const OwnedObject& pod) {
   const std::string_view recorded = pod.meta.Annotation(resources::kMadeOfAnnotation);
   const Json wanted = k8s::ReadJson(AnnotationOf(desired, resources::kMadeOfAnnotation));
   if (const auto changes = resources::ChangesSince(recorded, wanted))
-    return changes->empty() ? "" : fmt::format("changed since its Pod was made: {}", *changes);
+    return changes->empty() ? ""
+                            : fmt::format("these settings changed after the Pod was created: {}", *changes);
   // An older operator created the Pod without recording its inputs, so only the revisions can be compared.
   const std::string revision = AnnotationOf(desired, resources::kRevisionAnnotation);
   if (pod.meta.Annotation(resources::kRevisionAnnotation) == revision) return "";
-  return "its configuration or its Pod template has changed";
+  return "the configuration or the Pod template has changed";
 }
 
 // Returns the desired Pod with the spec of the running one, so that only its metadata changes. The spec,
@@ -167,7 +168,8 @@ DesiredObject AsItWasMade(const DesiredObject& desired, const OwnedObject& pod) 
 void Planner::ChangePod(const DesiredObject& desired, const OwnedObject& pod) {
   const PodState& state = ReadPodState(pod);
   if (state.phase == "Failed" || state.phase == "Succeeded") {
-    Delete(desired.resource, pod, "ReplacePod", fmt::format("it has ended ({})", state.phase));
+    Delete(desired.resource, pod, "ReplacePod",
+           fmt::format("the Pod has terminated in phase {}", state.phase));
     return;
   }
   if (const std::string changes = WhyRestarted(desired.body, pod); !changes.empty()) {
@@ -191,7 +193,7 @@ void Planner::Prune() {
     for (const auto& [name, object] : of_kind->second) {
       if (wanted_.contains({resource->plural, name}) || object->meta.deleting()) continue;
       if (!object->meta.ControlledBy(cluster_uid_)) continue;
-      Delete(*resource, *object, "Prune", "nothing in the Cluster asks for it any more");
+      Delete(*resource, *object, "Prune", "the Cluster no longer needs the object");
     }
   }
 }

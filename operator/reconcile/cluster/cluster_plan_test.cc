@@ -27,14 +27,14 @@ constexpr char kExternal[] = R"({"listeners":[{"name":"internal","port":9092},
 
 TEST(ClusterPlanTest, CreatesAllObjectsOfNewCluster) {
   EXPECT_EQ(Plan(TestCluster(), {}),
-            R"(ApplyServiceAccount ServiceAccount/quickstart-broker: it doesn't exist yet
-ApplyConfigMap ConfigMap/quickstart-config: it doesn't exist yet
-ApplyConfigMap ConfigMap/quickstart-config-DIGEST: it doesn't exist yet
-ApplyService Service/quickstart-brokers: it doesn't exist yet
-ApplyService Service/quickstart-bootstrap: it doesn't exist yet
-ApplyPodDisruptionBudget PodDisruptionBudget/quickstart: it doesn't exist yet
-ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-0: it doesn't exist yet
-ApplyPod Pod/quickstart-broker-0: it doesn't exist yet
+            R"(ApplyServiceAccount ServiceAccount/quickstart-broker: the object does not exist yet
+ApplyConfigMap ConfigMap/quickstart-config: the object does not exist yet
+ApplyConfigMap ConfigMap/quickstart-config-DIGEST: the object does not exist yet
+ApplyService Service/quickstart-brokers: the object does not exist yet
+ApplyService Service/quickstart-bootstrap: the object does not exist yet
+ApplyPodDisruptionBudget PodDisruptionBudget/quickstart: the object does not exist yet
+ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-0: the object does not exist yet
+ApplyPod Pod/quickstart-broker-0: the object does not exist yet
 )");
 }
 
@@ -56,7 +56,7 @@ TEST(ClusterPlanTest, IgnoresFieldsAddedByServer) {
 
 TEST(ClusterPlanTest, PodWaitsForNodePortToAdvertise) {
   EXPECT_NE(Plan(TestCluster(kExternal), {})
-                .find("ApplyPod Pod/quickstart-broker-0: it doesn't exist yet | blocked: Service "
+                .find("ApplyPod Pod/quickstart-broker-0: the object does not exist yet | blocked: Service "
                       "quickstart-external-0 has no node port yet"),
             std::string::npos);
 }
@@ -67,8 +67,8 @@ TEST(ClusterPlanTest, DriftIsMended) {
   Store(live, k8s::kServices, *live["services"].at({"ns", "quickstart-bootstrap"})->body,
         k8s::ReadJson(R"({"spec":{"selector":{"dohle.dev/cluster":"another"}}})"));
   EXPECT_EQ(Plan(cluster, live),
-            "ApplyService Service/quickstart-bootstrap: spec.selector.dohle.dev/cluster differs from what is "
-            "asked\n");
+            "ApplyService Service/quickstart-bootstrap: spec.selector.dohle.dev/cluster differs from the "
+            "desired value\n");
 }
 
 // Otherwise a new Cluster would become Ready and lose that state a moment later.
@@ -89,8 +89,8 @@ TEST(ClusterPlanTest, AChangedConfigRestartsTheBrokerWithTheNewFileInPlace) {
   const LiveObjects live = AsAsked(TestCluster());
   EXPECT_EQ(Plan(TestCluster(R"({"config":{"log.retention.hours":"1"}})"), live),
             R"(ApplyConfigMap ConfigMap/quickstart-config: the brokers' configuration has changed
-ApplyConfigMap ConfigMap/quickstart-config-DIGEST: it doesn't exist yet
-RestartBroker Pod/quickstart-broker-0: changed since its Pod was made: config log.retention.hours
+ApplyConfigMap ConfigMap/quickstart-config-DIGEST: the object does not exist yet
+RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was created: config log.retention.hours
 )");
 }
 
@@ -114,7 +114,7 @@ TEST(ClusterPlanTest, OlderOperatorTemplatesCauseNoRestart) {
   const LiveObjects live = OfAnotherOperator(cluster);
   EXPECT_EQ(Plan(cluster, live),
             "ApplyConfigMap ConfigMap/quickstart-config: the brokers' configuration has changed\n"
-            "ApplyConfigMap ConfigMap/quickstart-config-DIGEST: it doesn't exist yet\n");
+            "ApplyConfigMap ConfigMap/quickstart-config-DIGEST: the object does not exist yet\n");
   resources::Options options;
   options.broker_image = "another";
   EXPECT_EQ(Plan(cluster, AsAsked(cluster), options), "");
@@ -139,7 +139,7 @@ TEST(ClusterPlanTest, EachPodKeepsTheConfigurationThatItWasMadeWith) {
   live["pods"].clear();
   steps = plan(changed, live);
   ASSERT_EQ(steps.size(), 1U) << ToText(steps);
-  EXPECT_EQ(steps[0].name.name, mounted) << "nobody has it any more";
+  EXPECT_EQ(steps[0].name.name, mounted) << "no Pod mounts the ConfigMap any more";
 }
 
 // The changes are like those of a sidecar injector or a vertical autoscaler.
@@ -161,8 +161,8 @@ TEST(ClusterPlanTest, KeepsBrokerUntilReplacementCanBeCreated) {
   const ClusterResource public_too = TestCluster(
       R"({"listeners":[{"name":"internal","port":9092},{"name":"public","port":9094,"type":"loadBalancer"}]})");
   const std::string plan = Plan(public_too, live);
-  EXPECT_NE(plan.find("RestartBroker Pod/quickstart-broker-0: changed since its Pod was made: listeners | "
-                      "blocked: Service quickstart-public-0 has no load balancer yet\n"),
+  EXPECT_NE(plan.find("RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was "
+                      "created: listeners | blocked: Service quickstart-public-0 has no load balancer yet\n"),
             std::string::npos)
       << plan;
 }
@@ -184,7 +184,7 @@ TEST(ClusterPlanTest, BlocksEvictionsWhileUnderReplicated) {
   partition.in_sync = {NodeId(0), NodeId(1)};
   EXPECT_EQ(least(topology), 3);
   partition.adding = {NodeId(2)};
-  EXPECT_EQ(least(topology), 2) << "it is only being moved";
+  EXPECT_EQ(least(topology), 2) << "the partition is only being reassigned";
   partition.adding = {};
   partition.in_sync = partition.replicas;
   EXPECT_EQ(least(topology), 2);
@@ -196,7 +196,7 @@ TEST(ClusterPlanTest, MetadataUpdateKeepsSpecOfOlderPod) {
   const auto steps =
       PlanCluster(cluster.meta.name.name, cluster.meta.uid, DesiredObjects(cluster, live, {}), live);
   ASSERT_EQ(steps.size(), 3U) << ToText(steps);
-  EXPECT_EQ(steps[2].shown.reason, "metadata.annotations.dohle.dev/asked differs from what is asked");
+  EXPECT_EQ(steps[2].shown.reason, "metadata.annotations.dohle.dev/asked differs from the desired value");
   const Json& applied = *steps[2].body;
   const OwnedObject& pod = *live.at("pods").begin()->second;
   EXPECT_EQ(applied["spec"], (*pod.body)["spec"]);
@@ -214,12 +214,13 @@ TEST(ClusterPlanTest, RemovesObsoletePodLabelsWithoutRestart) {
 TEST(ClusterPlanTest, RestartsOlderPodWhenSpecChanges) {
   const LiveObjects live = OfAnotherOperator(TestCluster());
   EXPECT_NE(Plan(TestCluster(R"({"config":{"num.partitions":"7"}})"), live)
-                .find("RestartBroker Pod/quickstart-broker-0: changed since its Pod was made: config "
-                      "num.partitions\n"),
+                .find("RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was "
+                      "created: config num.partitions\n"),
             std::string::npos);
   ClusterResource rolled = TestCluster();
   rolled.meta.annotations = {{std::string(resources::kRollAnnotation), "again"}};
-  EXPECT_NE(Plan(rolled, live).find("changed since its Pod was made: roll\n"), std::string::npos);
+  EXPECT_NE(Plan(rolled, live).find("these settings changed after the Pod was created: roll\n"),
+            std::string::npos);
 }
 
 // Older operators did not record the inputs of a Pod.
@@ -229,12 +230,12 @@ TEST(ClusterPlanTest, ComparesRevisionIfPodRecordsNoInputs) {
   Store(live, k8s::kPods, *live["pods"].begin()->second->body,
         k8s::ReadJson(R"({"metadata":{"annotations":{"dohle.dev/made-of":null}}})"));
   EXPECT_EQ(Plan(cluster, live),
-            "ApplyPod Pod/quickstart-broker-0: metadata.annotations.dohle.dev/made-of differs from what is "
-            "asked\n");
-  EXPECT_NE(Plan(TestCluster(R"({"image":"x"})"), live)
-                .find("RestartBroker Pod/quickstart-broker-0: its configuration or its Pod template has "
-                      "changed\n"),
-            std::string::npos);
+            "ApplyPod Pod/quickstart-broker-0: metadata.annotations.dohle.dev/made-of differs from the "
+            "desired value\n");
+  EXPECT_NE(
+      Plan(TestCluster(R"({"image":"x"})"), live)
+          .find("RestartBroker Pod/quickstart-broker-0: the configuration or the Pod template has changed\n"),
+      std::string::npos);
 }
 
 TEST(ClusterPlanTest, WaitsForTerminatingPod) {
@@ -242,10 +243,9 @@ TEST(ClusterPlanTest, WaitsForTerminatingPod) {
   LiveObjects live = AsAsked(cluster);
   Store(live, k8s::kPods, *live["pods"].begin()->second->body,
         k8s::ReadJson(R"({"metadata":{"deletionTimestamp":"2026-01-01T00:00:00Z"}})"));
-  EXPECT_EQ(
-      Plan(cluster, live),
-      "ApplyPod Pod/quickstart-broker-0: it is being deleted and is needed again | blocked: it is still "
-      "being deleted\n");
+  EXPECT_EQ(Plan(cluster, live),
+            "ApplyPod Pod/quickstart-broker-0: the object must be recreated | blocked: the old object is "
+            "still being deleted\n");
 }
 
 TEST(ClusterPlanTest, APodThatHasEndedIsReplaced) {
@@ -253,7 +253,8 @@ TEST(ClusterPlanTest, APodThatHasEndedIsReplaced) {
   LiveObjects live = AsAsked(cluster);
   Store(live, k8s::kPods, *live["pods"].begin()->second->body,
         k8s::ReadJson(R"({"status":{"phase":"Failed"}})"));
-  EXPECT_EQ(Plan(cluster, live), "ReplacePod Pod/quickstart-broker-0: it has ended (Failed)\n");
+  EXPECT_EQ(Plan(cluster, live),
+            "ReplacePod Pod/quickstart-broker-0: the Pod has terminated in phase Failed\n");
 }
 
 TEST(ClusterPlanTest, LeavesForeignObjectsUntouched) {
@@ -263,10 +264,9 @@ TEST(ClusterPlanTest, LeavesForeignObjectsUntouched) {
   service["metadata"].erase("ownerReferences");
   service["spec"]["type"] = "ExternalName";
   Store(live, k8s::kServices, service);
-  EXPECT_EQ(
-      Plan(cluster, live),
-      "ApplyService Service/quickstart-bootstrap: it is needed | blocked: there is a Service of that name "
-      "which this Cluster didn't make: delete or rename it\n");
+  EXPECT_EQ(Plan(cluster, live),
+            "ApplyService Service/quickstart-bootstrap: the Cluster needs the object | blocked: a Service "
+            "with this name already exists and does not belong to this Cluster; delete or rename it\n");
   // Nor is another Cluster's object pruned.
   service["metadata"]["name"] = "something";
   service["metadata"]["ownerReferences"] = Json::array(
@@ -280,11 +280,11 @@ TEST(ClusterPlanTest, PrunesServicesOfRemovedListener) {
   const LiveObjects live = AsAsked(TestCluster(kExternal));
   EXPECT_EQ(Plan(TestCluster(), live),
             R"(ApplyConfigMap ConfigMap/quickstart-config: the brokers' configuration has changed
-ApplyConfigMap ConfigMap/quickstart-config-DIGEST: it doesn't exist yet
-ApplyService Service/quickstart-brokers: metadata.annotations.dohle.dev/asked differs from what is asked
-RestartBroker Pod/quickstart-broker-0: changed since its Pod was made: listeners
-Prune Service/quickstart-external-0: nothing in the Cluster asks for it any more
-Prune Service/quickstart-external-bootstrap: nothing in the Cluster asks for it any more
+ApplyConfigMap ConfigMap/quickstart-config-DIGEST: the object does not exist yet
+ApplyService Service/quickstart-brokers: metadata.annotations.dohle.dev/asked differs from the desired value
+RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was created: listeners
+Prune Service/quickstart-external-0: the Cluster no longer needs the object
+Prune Service/quickstart-external-bootstrap: the Cluster no longer needs the object
 )");
 }
 
@@ -294,10 +294,11 @@ TEST(ClusterPlanTest, RemovesOwnerReferenceFromRetainedClaim) {
   constexpr char kRetain[] =
       R"({"storage":{"volumes":[{"name":"data","size":"10Gi"}],"deletionPolicy":"Retain"}})";
   const std::string step = "ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-0: ";
-  EXPECT_EQ(Plan(TestCluster(kRetain), AsAsked(TestCluster(kDelete))),
-            step + "metadata.annotations.argocd.argoproj.io/compare-options differs from what is asked\n");
+  EXPECT_EQ(
+      Plan(TestCluster(kRetain), AsAsked(TestCluster(kDelete))),
+      step + "metadata.annotations.argocd.argoproj.io/compare-options differs from the desired value\n");
   EXPECT_EQ(Plan(TestCluster(kDelete), AsAsked(TestCluster(kRetain))),
-            step + "metadata.ownerReferences differs from what is asked\n");
+            step + "metadata.ownerReferences differs from the desired value\n");
 }
 
 TEST(ClusterPlanTest, ReusesRetainedClaim) {
@@ -399,7 +400,7 @@ TEST_F(ClusterStatusTest, BlockedBackgroundStepDoesNotDegrade) {
   seen_.steps = {step};
   EXPECT_EQ(Conditions(seen_),
             "Ready\nReady=True AllBrokersReady\nProgressing=False AsAsked\nDegraded=False Healthy\n");
-  EXPECT_EQ(StatusOf(seen_, 1000).plan.size(), 1U) << "it is shown all the same";
+  EXPECT_EQ(StatusOf(seen_, 1000).plan.size(), 1U) << "the step is still shown in the plan";
   seen_.steps[0].background = false;
   EXPECT_EQ(Conditions(seen_),
             "Degraded\nReady=True Serving\nProgressing=False StepBlocked\nDegraded=True StepBlocked\n");

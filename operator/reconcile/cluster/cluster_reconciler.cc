@@ -79,7 +79,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     // In both cases the Cluster has a newer version, which is reconciled next.
     if (stored.ok() || absl::IsAborted(stored)) co_return std::optional(kRollPoll);
     if (!absl::IsCancelled(stored))
-      log::Warning("operator", "cluster {}: cannot write spec.brokers: {}", ToString(name), Message(stored));
+      log::Warning("operator", "Cluster {}: Cannot write spec.brokers: {}", ToString(name), Message(stored));
   }
 
   const env::MonotonicTime observed_at = parts_.clock.Now();
@@ -346,7 +346,8 @@ env::Task<Status> ClusterReconciler::WriteStatus(Ref cluster, api::ClusterStatus
   if (absl::IsInvalidArgument(written.status())) {
     parts_.events.Warning(
         k8s::kClusters, cluster->meta, kReasonStatusRefused, "WriteStatus",
-        fmt::format("this Cluster isn't looked after until the CRDs are those of the operator's version: {}",
+        fmt::format("The operator cannot manage this Cluster, because the API server rejects its status. "
+                    "Install the CRDs that match the operator's version. The error was: {}",
                     Message(written.status())));
   }
   co_return written.status();
@@ -363,9 +364,10 @@ env::Task<Status> ClusterReconciler::Act(Ref cluster, ClusterSighting* seen) {
     if (HeldUp(*cluster, taken, &*next)) continue;
     if (!taken.ok()) {
       // The Degraded condition and its event report the failure if it persists.
-      log::Info("operator", "cluster {}: {} {} failed and will be retried: {}", ToString(cluster->meta.name),
-                next->shown.action, next->shown.object, Message(taken));
-      Status failure = MakeStatus(taken.code(), "{}: {}", next->shown.object, Message(taken));
+      log::Info("operator", "Cluster {}: The step {} on {} failed and will be retried: {}",
+                ToString(cluster->meta.name), next->shown.action, next->shown.object, Message(taken));
+      Status failure = MakeStatus(taken.code(), "The step {} on {} failed: {}", next->shown.action,
+                                  next->shown.object, Message(taken));
       if (!OthersGoOn(*next, taken)) co_return failure;
       if (refused.ok()) refused = std::move(failure);
       next->awaited = true;  // Retry it in the next pass.
@@ -380,8 +382,8 @@ env::Task<Status> ClusterReconciler::Act(Ref cluster, ClusterSighting* seen) {
 bool ClusterReconciler::HeldUp(const ClusterResource& cluster, const Status& taken, PlannedStep* step) {
   const bool refused = kafka::client::KafkaError(taken) == kafka::ErrorCode::kPolicyViolation;
   if (step->restarts == kNoNode || step->action == nullptr || !refused) return false;
-  log::Info("operator", "cluster {}: {} waits: {}", ToString(cluster.meta.name), step->shown.object,
-            Message(taken));
+  log::Info("operator", "Cluster {}: The restart of {} is postponed: {}", ToString(cluster.meta.name),
+            step->shown.object, Message(taken));
   step->awaited = true;
   step->shown.blocked_by = Message(taken);
   return true;
@@ -397,19 +399,21 @@ env::Task<Status> ClusterReconciler::CheckFree(std::string cluster_uid, const Pl
   DOHLE_CO_RETURN_IF_ERROR(meta.status());
   if (meta->ControlledBy(cluster_uid)) {
     // A Pod that was just created must keep its spec. The next pass detects any change.
-    if (step.resource == k8s::kPods) co_return MakeStatus(StatusCode::kAlreadyExists, "it is there by now");
+    if (step.resource == k8s::kPods)
+      co_return MakeStatus(StatusCode::kAlreadyExists, "the Pod already exists");
     co_return OkStatus();
   }
-  co_return MakeStatus(StatusCode::kFailedPrecondition,
-                       "there is a {} of that name which this Cluster didn't make: delete or rename it",
-                       step.resource.kind);
+  co_return MakeStatus(
+      StatusCode::kFailedPrecondition,
+      "a {} with this name already exists and does not belong to this Cluster; delete or rename it",
+      step.resource.kind);
 }
 
 env::Task<Status> ClusterReconciler::AskKafka(std::string bootstrap,
                                               std::shared_ptr<const KafkaAction> action) {
   // A process that was suspended may have lost its leadership, and its plan would be outdated.
   if (parts_.may_act && !parts_.may_act())
-    co_return MakeStatus(StatusCode::kCancelled, "this operator doesn't lead (any more): another one acts");
+    co_return MakeStatus(StatusCode::kCancelled, "this operator is no longer the leader");
   co_return co_await parts_.kafka.Take(std::move(bootstrap), *action);
 }
 
@@ -446,7 +450,9 @@ env::Task<Status> ClusterReconciler::Delete(Ref cluster, std::string bootstrap, 
     if (!permitted.ok() && !unknown) co_return permitted;
     if (unknown) {
       parts_.events.Normal(k8s::kClusters, cluster->meta, "RestartWithoutPermit", step.shown.action,
-                           fmt::format("{}: {}", step.shown.object, Message(permitted)));
+                           fmt::format("Restarting {} without the active controller's permit, because the "
+                                       "brokers are too old to forward the request: {}",
+                                       step.shown.object, Message(permitted)));
     }
   }
   k8s::DeleteOptions options;

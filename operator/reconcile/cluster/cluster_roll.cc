@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "operator/reconcile/message_text.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -29,9 +30,10 @@ PlannedStep Election(const RollPlan& roll, const ClusterResource& cluster) {
   step.action = std::make_shared<const KafkaAction>(ElectPreferredLeaders{roll.leaders_to_return});
   step.shown.action = "ElectLeaders";
   step.shown.object = "Cluster/" + cluster.meta.name.name;
-  step.shown.reason = fmt::format("{} partitions are not led by their preferred replicas, for example {}-{}",
-                                  roll.leaders_to_return.size(), roll.leaders_to_return.front().first,
-                                  roll.leaders_to_return.front().second);
+  step.shown.reason =
+      fmt::format("the preferred replica takes over the leadership of {}, such as {}-{}",
+                  CountText(roll.leaders_to_return.size(), "partition"), roll.leaders_to_return.front().first,
+                  roll.leaders_to_return.front().second);
   return step;
 }
 

@@ -62,15 +62,14 @@ TEST_F(ClusterRollTest, WaveGetsPermitsAndOtherRestartsWait) {
   roll.wave_reason = "two at once";
   roll.waits = "its turn comes";
   EXPECT_EQ(Applied(roll),
-            "RestartBroker Pod/quickstart-broker-0: changed since its Pod was made: config "
-            "log.retention.hours, terminationGracePeriodSeconds; two at once"
-            " | dohle.restart.permit.until.ms of broker 0: 1090000\n"
-            "RestartBroker Pod/quickstart-broker-1: changed since its Pod was made: config "
-            "log.retention.hours, terminationGracePeriodSeconds"
-            " | its turn comes\n"
-            "RestartBroker Pod/quickstart-broker-2: changed since its Pod was made: config "
-            "log.retention.hours, terminationGracePeriodSeconds; two at once"
-            " | dohle.restart.permit.until.ms of broker 2: 1090000\n");
+            "RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was created: config "
+            "log.retention.hours, terminationGracePeriodSeconds; two at once | dohle.restart.permit.until.ms "
+            "of broker 0: 1090000\n"
+            "RestartBroker Pod/quickstart-broker-1: these settings changed after the Pod was created: config "
+            "log.retention.hours, terminationGracePeriodSeconds | its turn comes\n"
+            "RestartBroker Pod/quickstart-broker-2: these settings changed after the Pod was created: config "
+            "log.retention.hours, terminationGracePeriodSeconds; two at once | dohle.restart.permit.until.ms "
+            "of broker 2: 1090000\n");
 }
 
 TEST_F(ClusterRollTest, OrdersStepsLikeWave) {
@@ -89,11 +88,11 @@ TEST_F(ClusterRollTest, OrdersStepsLikeWave) {
 TEST_F(ClusterRollTest, NonServingBrokerNeedsNoPermit) {
   RollPlan roll;
   roll.wave = {NodeId(1)};
-  roll.wave_reason = "nobody is served by it";
+  roll.wave_reason = "the broker serves no clients";
   roll.waits = "not now";
-  EXPECT_NE(Applied(roll).find("broker-1: changed since its Pod was made: config log.retention.hours, "
-                               "terminationGracePeriodSeconds; nobody is served by "
-                               "it\n"),
+  EXPECT_NE(Applied(roll).find(
+                "broker-1: these settings changed after the Pod was created: config log.retention.hours, "
+                "terminationGracePeriodSeconds; the broker serves no clients\n"),
             std::string::npos)
       << Applied(roll);
 }
@@ -102,10 +101,9 @@ TEST_F(ClusterRollTest, ElectsLeadersBeforeOtherSteps) {
   RollPlan roll;
   roll.waits = "leaders first";
   roll.leaders_to_return = {{"t", 3}, {"t", 4}};
-  EXPECT_TRUE(Applied(roll).starts_with(
-      "ElectLeaders Cluster/quickstart: 2 partitions are not led by their preferred "
-      "replicas, for example "
-      "t-3\n"))
+  EXPECT_TRUE(
+      Applied(roll).starts_with("ElectLeaders Cluster/quickstart: the preferred replica takes over the "
+                                "leadership of 2 partitions, such as t-3\n"))
       << Applied(roll);
 }
 
@@ -121,7 +119,7 @@ TEST_F(ClusterRollTest, ElectsLeadersOnlyOnce) {
   std::vector<PlannedStep> moves = {Doing(ElectPreferredLeaders{{{"t", 3}}}), Doing(ReassignPartitions{})};
   std::vector<PlannedStep> steps = Steps();
   LeaveToRoll(steps, /*leaving=*/false, &moves);
-  EXPECT_EQ(moves.size(), 2U) << "the roll elects nobody";
+  EXPECT_EQ(moves.size(), 2U) << "the rolling restart does not elect leaders";
   RollPlan roll;
   roll.leaders_to_return = {{"t", 3}};
   ApplyRoll(roll, cluster_, 1'000'000, &steps);

@@ -7,11 +7,11 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "operator/api/condition.h"
-#include "operator/reconcile/balancing/message_text.h"
 #include "operator/reconcile/cluster/config_warnings.h"
 #include "operator/reconcile/cluster/fault_tolerance.h"
 #include "operator/reconcile/cluster/occupancy.h"
 #include "operator/reconcile/cluster/omitted_fields.h"
+#include "operator/reconcile/message_text.h"
 #include "operator/resources/names.h"
 #include "operator/resources/subject.h"
 
@@ -150,15 +150,17 @@ std::vector<Verdict> Problems(const ClusterSighting& s, bool catches_up) {
   }
   // A new Pod is unschedulable until its volume has been provisioned.
   if (const PodState* pod = FirstInTrouble(s))
-    problems.push_back({true, pod->trouble, pod->trouble_message, pod->trouble == "Unschedulable"});
-  if (!s.roll_halted.empty()) {
     problems.push_back(
-        {true, kReasonRollHalted, fmt::format("The rolling restart has halted: {}", s.roll_halted)});
+        {true, pod->trouble, AsSentence(pod->trouble_message), pod->trouble == "Unschedulable"});
+  if (!s.roll_halted.empty()) {
+    problems.push_back({true, kReasonRollHalted,
+                        AsSentence(fmt::format("The rolling restart has halted: {}", s.roll_halted))});
   }
   // Many steps are blocked for a moment while the controller changes or replicas catch up.
   if (const PlannedStep* step = FirstBlocked(s)) {
     problems.push_back({true, step->degraded_as.empty() ? kReasonBlocked : step->degraded_as,
-                        fmt::format("{}: {}", step->shown.object, step->shown.blocked_by),
+                        AsSentence(fmt::format("The step {} on {} is blocked: {}", step->shown.action,
+                                               step->shown.object, step->shown.blocked_by)),
                         !s.facts_status.ok() || s.operation.has_value() || catches_up});
   }
   if (AllReady(s) && !s.pods.empty() && !s.facts_status.ok()) problems.push_back(Unreachable(s));
@@ -208,8 +210,8 @@ Verdict Progressing(const ClusterSighting& s, const std::vector<Verdict>& proble
   }
   if (catches_up) {
     return {true, kReasonCatchingUp,
-            fmt::format("The replicas of {} partitions are catching up after a restart.",
-                        s.facts.under_replicated_partitions)};
+            fmt::format("The replicas of {} are catching up after a restart.",
+                        CountText(s.facts.under_replicated_partitions, "partition"))};
   }
   const auto transient = std::ranges::find(problems, true, &Verdict::transient);
   if (transient != problems.end() && s.in_grace_period) return *transient;

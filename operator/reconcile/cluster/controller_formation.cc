@@ -29,12 +29,12 @@ const OwnedObject* FindLive(const LiveObjects& live, const k8s::Resource& resour
 
 std::string WhyNone(const Quorum& quorum) {
   if (quorum.standalone()) {
-    return "its data is of a Cluster that an older operator made with one broker, which stays its own "
-           "controller: remove dedicatedControllers, or make another Cluster";
+    return "an older operator created this cluster with a single broker that must remain its own controller; "
+           "remove spec.dedicatedControllers, or create a new Cluster";
   }
   return quorum.dynamic() ? ""
-                          : "its voters can't change, as the Cluster was made by an older operator: remove "
-                            "dedicatedControllers, or make another Cluster";
+                          : "an older operator created this cluster with a static quorum, whose voters "
+                            "cannot change; remove spec.dedicatedControllers, or create a new Cluster";
 }
 
 // A controller is assumed to be a voter while the quorum is unknown.
@@ -121,7 +121,8 @@ void FenceControllers(const ClusterResource& cluster, const LiveObjects& live,
   const bool too_many = fenced.size() > most;
   if (too_many) {
     formation->fence_refusal = fmt::format(
-        "{} of {} controllers would be left, which is no majority, and nobody could lead: name {} at most",
+        "only {} of {} controllers would keep running, which is not a majority, so the quorum would have no "
+        "leader; fence at most {} of them",
         all - fenced.size(), all, most);
   }
   std::stable_partition(fenced.begin(), fenced.end(),
@@ -167,7 +168,7 @@ std::vector<PlannedStep> PlanControllerClaimRemoval(const ClusterResource& clust
     step.name = name;
     step.uid = claim->second->meta.uid;
     step.shown = {"DeleteClaim", "PersistentVolumeClaim/" + name.name,
-                  "its controller doesn't vote any more and was taken away", ""};
+                  "the claim's controller has left the quorum and has been removed", ""};
   }
   return steps;
 }
@@ -179,8 +180,9 @@ void ExplainControllers(const ClusterResource& cluster, const Formation& formati
     if (id < 0) continue;
     if (step.resource == k8s::kPersistentVolumeClaims &&
         step.shown.reason.find(resources::kRemovalAnnotation) != std::string::npos) {
-      step.shown.reason =
-          formation.StaysController(id) ? "its controller stays" : "its controller votes no more, and leaves";
+      step.shown.reason = formation.StaysController(id)
+                              ? "the claim's controller stays in the cluster"
+                              : "the claim's controller has left the quorum and is being removed";
     }
     if (step.kind != PlannedStep::Kind::kDelete || step.resource != k8s::kPods || step.restarts != kNoNode)
       continue;
@@ -192,16 +194,17 @@ void ExplainControllers(const ClusterResource& cluster, const Formation& formati
     } else if (std::find(fenced.begin(), fenced.end(), id) != fenced.end()) {
       // It is still a voter, so the others must form a majority, and the active controller makes the final
       // check.
-      step.shown.reason = fmt::format("the annotation {} names it", resources::kFenceAnnotation);
+      step.shown.reason = fmt::format("the annotation {} lists this node", resources::kFenceAnnotation);
       step.restarts = NodeId(id);
       step.action = RestartPermit(NodeId(id), cluster.spec, now_ms);
-      step.shown.blocked_by =
-          topology == nullptr ? "no broker tells who votes" : WhyNoRestart(*topology, NodeId(id));
+      step.shown.blocked_by = topology == nullptr
+                                  ? "no broker answers, so the operator cannot check the quorum"
+                                  : WhyNoRestart(*topology, NodeId(id));
       step.awaited = step.blocked();
     } else if (formation.controller_renewals.broker == id) {
-      step.shown.reason = formation.controller_renewals.reason + "; it doesn't vote";
+      step.shown.reason = formation.controller_renewals.reason + ", and the controller has left the quorum";
     } else {
-      step.shown.reason = "it votes no more, and leaves";
+      step.shown.reason = "the controller has left the quorum and is being removed";
     }
   }
 }
@@ -215,10 +218,10 @@ std::vector<PlannedStep> RefusedControllers(const ClusterResource& cluster, cons
     step.shown = {action, "Cluster/" + cluster.meta.name.name, std::move(reason), why};
   };
   if (!formation.controllers_refusal.empty()) {
-    refuse("DedicateControllers", "dedicated controllers are asked for", formation.controllers_refusal);
+    refuse("DedicateControllers", "spec.dedicatedControllers is set", formation.controllers_refusal);
   }
   if (!formation.fence_refusal.empty()) {
-    refuse("Fence", fmt::format("the annotation {} names controllers", resources::kFenceAnnotation),
+    refuse("Fence", fmt::format("the annotation {} lists controllers", resources::kFenceAnnotation),
            formation.fence_refusal);
   }
   return steps;

@@ -88,7 +88,7 @@ TEST(ControllerFormationTest, ControllersOfNewClusterAreInitialVoters) {
   EXPECT_EQ(Controllers(Of(1), live), "1000* 1001* 1002* brokers only");
   EXPECT_EQ(Controllers(Of(0), live), "1000* 1001* 1002* both");
   Mark(live, "data-quickstart-0", resources::kFormedAnnotation, "true");
-  EXPECT_EQ(Controllers(Of(3), live), "1000* 1001 1002* brokers only") << "it has lost its memory";
+  EXPECT_EQ(Controllers(Of(3), live), "1000* 1001 1002* brokers only") << "the controller has lost its data";
 }
 
 TEST(ControllerFormationTest, PlansNothingWhenClusterMatchesSpec) {
@@ -107,7 +107,8 @@ TEST(ControllerFormationTest, AddsVotersOnceCaughtUp) {
   TestTopology topology = Voting({1000, 1001, 1002});
   topology->quorum.observers.push_back({NodeId(1003), TestTopology::DirectoryOf(1003), 10, 60'000});
   topology->quorum.observers.push_back({NodeId(1004), TestTopology::DirectoryOf(1004), 10, 0});
-  EXPECT_EQ(Steps(Of(5), live, topology), "AddVoter Controller/1004: 3 of 5 voters are there\n");
+  EXPECT_EQ(Steps(Of(5), live, topology),
+            "AddVoter Controller/1004: the quorum has 3 of the 5 voters that it needs\n");
 }
 
 TEST(ControllerFormationTest, RemovesVoteThenPodThenClaim) {
@@ -115,24 +116,28 @@ TEST(ControllerFormationTest, RemovesVoteThenPodThenClaim) {
   TestTopology topology = Voting({1000, 1001, 1002});
   const ClusterResource one = Of(1, R"(,"storage":{"scaleDownPolicy":"Delete"})");
   EXPECT_EQ(Controllers(one, live, &topology), "1000* 1001* 1002* brokers only");
-  EXPECT_EQ(Controllers(one, live), "1000* 1001* 1002* brokers only") << "nobody tells";
+  EXPECT_EQ(Controllers(one, live), "1000* 1001* 1002* brokers only")
+      << "the state is not reported by any broker";
   const auto last = [&] { return Steps(one, live, topology); };
-  EXPECT_NE(last().find("RemoveVoter Controller/1002: it leaves, is gone, or isn't to vote any more\n"),
-            std::string::npos)
+  EXPECT_NE(
+      last().find(
+          "RemoveVoter Controller/1002: the node is leaving, is gone, or should no longer be a voter\n"),
+      std::string::npos)
       << last();
   EXPECT_EQ(last().find("Pod/"), std::string::npos) << last();
   topology->quorum.voters.pop_back();
   EXPECT_EQ(Controllers(one, live, &topology), "1000* 1001* 1002*!- brokers only");
   EXPECT_NE(last().find("ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-controller-1002: "
-                        "its controller votes no more, and leaves\n"),
+                        "the claim's controller has left the quorum and is being removed\n"),
             std::string::npos)
       << last();
-  EXPECT_NE(last().find("StopController Pod/quickstart-controller-1002: it votes no more, and leaves\n"),
+  EXPECT_NE(last().find("StopController Pod/quickstart-controller-1002: the controller has left the quorum "
+                        "and is being removed\n"),
             std::string::npos);
   EXPECT_EQ(last().find("DeleteClaim"), std::string::npos);
   Mark(live, "data-quickstart-controller-1002", resources::kRemovalAnnotation, "done");
-  EXPECT_EQ(Controllers(one, live), "1000* 1001* brokers only") << "whatever anybody tells";
-  EXPECT_EQ(last().find("DeleteClaim"), std::string::npos) << "its Pod is there still";
+  EXPECT_EQ(Controllers(one, live), "1000* 1001* brokers only") << "the reported topology does not matter";
+  EXPECT_EQ(last().find("DeleteClaim"), std::string::npos) << "the Pod still exists";
   live["pods"].erase({"ns", "quickstart-controller-1002"});
   EXPECT_NE(last().find("DeleteClaim PersistentVolumeClaim/data-quickstart-controller-1002"),
             std::string::npos);
@@ -144,20 +149,20 @@ TEST(ControllerFormationTest, BrokersAreControllersUntilNoneVotes) {
   LiveObjects live = AsAsked(Of(0));
   TestTopology topology({0, 1, 2});
   EXPECT_EQ(Controllers(Of(3), live, &topology), "1000 1001 1002 both");
-  EXPECT_EQ(Controllers(Of(3), live), "1000 1001 1002 both") << "nobody tells";
+  EXPECT_EQ(Controllers(Of(3), live), "1000 1001 1002 both") << "the state is not reported by any broker";
   TestTopology half = Voting({0, 1000, 1001});
   EXPECT_EQ(Controllers(Of(3), live, &half), "1000 1001 1002 both");
   TestTopology over = Voting({1000, 1001, 1002});
   EXPECT_EQ(Controllers(Of(3), live, &over), "1000 1001 1002 brokers only");
   EXPECT_NE(Steps(Of(3), live, over)
-                .find("RestartBroker Pod/quickstart-broker-0: changed since its Pod was "
-                      "made: quorum\n"),
+                .find("RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was "
+                      "created: quorum\n"),
             std::string::npos);
   // Once a claim records the mode, it applies even without a topology.
   Mark(live, "data-quickstart-1", resources::kDedicatedAnnotation, "true");
   EXPECT_EQ(Controllers(Of(3), live), "1000 1001 1002 brokers only");
   Mark(live, "data-quickstart-1", resources::kRemovalAnnotation, "done");
-  EXPECT_EQ(Controllers(Of(3), live), "1000 1001 1002 both") << "a claim that is only kept says nothing";
+  EXPECT_EQ(Controllers(Of(3), live), "1000 1001 1002 both") << "a retained claim must be ignored";
 }
 
 TEST(ControllerFormationTest, BrokersBecomeVotersAfterRestartWithControllerRole) {
@@ -173,7 +178,7 @@ TEST(ControllerFormationTest, BrokersBecomeVotersAfterRestartWithControllerRole)
   };
   EXPECT_EQ(scale(), "");
   Store(live, k8s::kPods, *AsAsked(Of(0))["pods"].at({"ns", "quickstart-broker-1"})->body);
-  EXPECT_EQ(scale(), "AddVoter Broker/1: 0 of 3 voters are there\n");
+  EXPECT_EQ(scale(), "AddVoter Broker/1: the quorum has 0 of the 3 voters that it needs\n");
 }
 
 TEST(ControllerFormationTest, RefusesDedicatedControllersForStaticQuorum) {
@@ -187,11 +192,10 @@ TEST(ControllerFormationTest, RefusesDedicatedControllersForStaticQuorum) {
   const auto refused = [](const ClusterResource& cluster, const LiveObjects& live) {
     return ToText(RefusedControllers(cluster, FormationOf(cluster, live, nullptr)));
   };
-  EXPECT_EQ(
-      refused(Of(3), fixed),
-      "DedicateControllers Cluster/quickstart: dedicated controllers are asked for | blocked: its voters "
-      "can't change, as the Cluster was made by an older operator: remove dedicatedControllers, or make "
-      "another Cluster\n");
+  EXPECT_EQ(refused(Of(3), fixed),
+            "DedicateControllers Cluster/quickstart: spec.dedicatedControllers is set | blocked: an older "
+            "operator created this cluster with a static quorum, whose voters cannot change; remove "
+            "spec.dedicatedControllers, or create a new Cluster\n");
   EXPECT_EQ(Controllers(Of(3), fixed), "both");
   EXPECT_NE(refused(TestCluster(R"({"brokers":1,"dedicatedControllers":{}})"), alone).find("blocked"),
             std::string::npos);
@@ -212,11 +216,12 @@ TEST(ControllerFormationTest, GrowsClaimButDoesNotReplaceOnlyVolume) {
   EXPECT_EQ(steps(R"({"size":"2Gi","storageClassName":"a"})"), "");
   EXPECT_EQ(steps(R"({"size":"3Gi","storageClassName":"a"})"),
             "ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-controller-1000: "
-            "metadata.annotations.dohle.dev/size differs from what is asked\n");
+            "metadata.annotations.dohle.dev/size differs from the desired value\n");
   for (const char* other :
        {R"({"size":"1Gi","storageClassName":"a"})", R"({"size":"2Gi","storageClassName":"b"})"}) {
-    EXPECT_TRUE(steps(other).ends_with(
-        " | blocked: it is the only controller, and has all metadata: ask for three, or set it back\n"))
+    EXPECT_TRUE(
+        steps(other).ends_with(" | blocked: the controller holds the only copy of the metadata; set "
+                               "spec.dedicatedControllers.replicas to 3, or revert the storage change\n"))
         << steps(other);
   }
 }
@@ -230,26 +235,26 @@ TEST(ControllerFormationTest, ReplacesVolumeAfterRemovingVoter) {
   TestTopology topology = Voting({1000, 1001, 1002});
   const ClusterResource less = sized("1Gi");
   const auto last = [&] { return Steps(less, live, topology); };
-  EXPECT_EQ(
-      last(),
-      "RemoveVoter Controller/1001: it leaves, is gone, or isn't to vote any more\n"
-      "RenewVolumes Controller/1001: volume data has 2Gi and shall have less | blocked: its vote goes "
-      "first\n"
-      "RenewVolumes Controller/1002: volume data has 2Gi and shall have less | blocked: controller 1001 "
-      "is first\n"
-      "RenewVolumes Controller/1000: volume data has 2Gi and shall have less | blocked: controller 1001 "
-      "is first\n");
+  EXPECT_EQ(last(),
+            "RemoveVoter Controller/1001: the node is leaving, is gone, or should no longer be a voter\n"
+            "RenewVolumes Controller/1001: volume data must shrink from its size of 2Gi | blocked: the "
+            "controller must leave the quorum first\n"
+            "RenewVolumes Controller/1002: volume data must shrink from its size of 2Gi | blocked: the "
+            "volume of controller 1001 is replaced first\n"
+            "RenewVolumes Controller/1000: volume data must shrink from its size of 2Gi | blocked: the "
+            "volume of controller 1001 is replaced first\n");
   TestTopology behind = Voting({1000, 1001, 1002});
   behind.Behind(1002, 60'000);
   EXPECT_EQ(Steps(less, live, behind).find("RemoveVoter"), std::string::npos) << Steps(less, live, behind);
   topology = Voting({1000, 1002});
   EXPECT_TRUE(
-      last().starts_with("StopController Pod/quickstart-controller-1001: volume data has 2Gi and shall "
-                         "have less; it doesn't vote\n"))
+      last().starts_with("StopController Pod/quickstart-controller-1001: volume data must shrink from its "
+                         "size of 2Gi, and the controller has left the quorum\n"))
       << last();
   live["pods"].erase({"ns", "quickstart-controller-1001"});
   topology->quorum.observers.push_back({NodeId(1001), TestTopology::DirectoryOf(1001), 10, 5'000});
-  EXPECT_NE(last().find("the quorum hasn't missed it yet"), std::string::npos) << last();
+  EXPECT_NE(last().find("the quorum leader has not yet noticed that the node has stopped"), std::string::npos)
+      << last();
   topology.Behind(1001, 15'000);
   EXPECT_TRUE(last().starts_with("DeleteClaim PersistentVolumeClaim/data-quickstart-controller-1001: "))
       << last();
@@ -266,16 +271,17 @@ TEST(ControllerFormationTest, FencingPreservesMajority) {
     cluster.meta.annotations.emplace_back(std::string(resources::kFenceAnnotation), ids);
     return cluster;
   };
-  EXPECT_EQ(Steps(fenced("1001"), live, topology),
-            "StopController Pod/quickstart-controller-1001: the annotation dohle.dev/fence names it\n");
+  EXPECT_EQ(
+      Steps(fenced("1001"), live, topology),
+      "StopController Pod/quickstart-controller-1001: the annotation dohle.dev/fence lists this node\n");
   topology.Behind(1002, 60'000);
-  EXPECT_NE(
-      Steps(fenced("1001"), live, topology).find("it is one of 3 voters, and without it 1 are caught up"),
-      std::string::npos);
+  EXPECT_NE(Steps(fenced("1001"), live, topology)
+                .find("the quorum needs 2 of its 3 voters, but would have 1 caught up without this node"),
+            std::string::npos);
   EXPECT_EQ(Controllers(fenced("1001,1002"), live, &topology), "1000* 1001* 1002* brokers only");
   live["pods"].erase({"ns", "quickstart-controller-1002"});
   EXPECT_EQ(Controllers(fenced("1001,1002"), live, &topology), "1000* 1001* 1002*- brokers only");
-  EXPECT_NE(Steps(fenced("1001,1002"), live, topology).find("which is no majority"), std::string::npos);
+  EXPECT_NE(Steps(fenced("1001,1002"), live, topology).find("which is not a majority"), std::string::npos);
 }
 
 TEST(ControllerFormationTest, HibernatesControllersAfterBrokers) {

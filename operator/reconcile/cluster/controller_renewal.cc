@@ -46,14 +46,15 @@ std::string WhyRenewed(const api::StorageVolume& volume, const Claim& claim) {
 
 // Returns a temporary reason not to start a replacement, or "" if there is none.
 std::string WhyNotNow(const Topology& topology, const Formation& formation) {
-  if (!formation.quorum.dedicated) return "brokers vote still";
+  if (!formation.quorum.dedicated) return "the quorum has not moved to the dedicated controllers yet";
   const auto& voters = topology.quorum.voters;
   for (const resources::Member& member : formation.controllers) {
-    if (!formation.StaysController(member.id)) return fmt::format("controller {} leaves first", member.id);
+    if (!formation.StaysController(member.id))
+      return fmt::format("controller {} must be removed first", member.id);
     const auto voter = std::find_if(voters.begin(), voters.end(),
                                     [&](const QuorumVoter& one) { return one.id == NodeId(member.id); });
-    if (voter == voters.end()) return fmt::format("controller {} doesn't vote yet", member.id);
-    if (!CaughtUpWithin(*voter, kCaughtUpMs)) return fmt::format("controller {} hasn't caught up", member.id);
+    if (voter == voters.end()) return fmt::format("controller {} has not joined the quorum yet", member.id);
+    if (!CaughtUpWithin(*voter, kCaughtUpMs)) return fmt::format("controller {} has not caught up with the quorum leader", member.id);
   }
   return "";
 }
@@ -62,7 +63,9 @@ std::string WhyHeld(const ClusterResource& cluster, const Topology* topology) {
   if (cluster.spec.hibernated) return "spec.hibernated is set";
   if (!cluster.meta.Annotation(resources::kFenceAnnotation).empty())
     return fmt::format("the annotation {} is set", resources::kFenceAnnotation);
-  return topology == nullptr || topology->quorum.voters.empty() ? "no broker tells who votes" : "";
+  return topology == nullptr || topology->quorum.voters.empty()
+             ? "no broker answers, so the operator cannot check the quorum"
+             : "";
 }
 
 // Returns true if the quorum leader may still report the node's old disk as a caught-up observer.
@@ -102,11 +105,12 @@ RenewalPlan ControllerRenewalsOf(const ClusterResource& cluster, const LiveObjec
     if (wait.empty() && !alone) {
       plan.broker = one.broker;
       plan.reason = std::move(one.reason);
-      wait = fmt::format("controller {} is first", one.broker);
+      wait = fmt::format("the volume of controller {} is replaced first", one.broker);
       continue;
     }
     const std::string never =
-        "it is the only controller, and has all metadata: ask for three, or set it back";
+        "the controller holds the only copy of the metadata; set spec.dedicatedControllers.replicas to 3, or "
+        "revert the storage change";
     plan.waiting.push_back({one.broker, std::move(one.reason), alone ? never : wait, !alone});
   }
   return plan;
@@ -126,9 +130,10 @@ std::vector<PlannedStep> PlanControllerRenewal(const ClusterResource& cluster, c
     const bool stopping = HasPod(cluster, live, id);
     if (votes || stopping || IsRemembered(topology, id)) {
       steps.push_back(RenewalStep(cluster, kController, id, renewals.reason,
-                                  votes      ? "its vote goes first"
-                                  : stopping ? "it is to be stopped"
-                                             : "the quorum hasn't missed it yet"));
+                                  votes ? "the controller must leave the quorum first"
+                                  : stopping
+                                      ? "the controller must stop first"
+                                      : "the quorum leader has not yet noticed that the node has stopped"));
       steps.back().awaited = true;
     } else if (claim != nullptr) {
       PlannedStep& step = steps.emplace_back();
@@ -137,7 +142,7 @@ std::vector<PlannedStep> PlanControllerRenewal(const ClusterResource& cluster, c
       step.name = claim->meta.name;
       step.uid = claim->meta.uid;
       step.shown = {"DeleteClaim", "PersistentVolumeClaim/" + step.name.name,
-                    renewals.reason + "; its controller doesn't vote", ""};
+                    renewals.reason + ", and the controller has left the quorum", ""};
     }
   }
   AddWaiting(cluster, kController, renewals, &steps);

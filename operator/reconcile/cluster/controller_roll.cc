@@ -35,7 +35,7 @@ class Planner {
     std::vector<NodeId> now = Unserving();
     *serves = now.empty();
     if (!now.empty()) {
-      *why = "controllers that aren't ready come first";
+      *why = "the controllers that are not ready restart first";
       return now;
     }
     for (const PodState& pod : sight_.pods) {
@@ -43,13 +43,14 @@ class Planner {
       if (!why->empty()) return {};
     }
     if (sight_.topology == nullptr) {
-      *why = "no broker tells who votes";
+      *why = "no broker answers, so the operator cannot check the quorum";
       return {};
     }
     *why = sight_.hold.empty() ? sight_.pause : sight_.hold;
     if (why->empty()) *why = WhyMissed(due_.front());
     if (!why->empty()) return {};
-    *why = fmt::format("controller {} goes first, {} more in all", due_.front().value(), due_.size() - 1);
+    *why = fmt::format("controller {} must restart first (remaining controllers: {})", due_.front().value(),
+                       due_.size() - 1);
     return {due_.front()};
   }
 
@@ -59,7 +60,7 @@ class Planner {
       if (!pod.trouble_message.empty()) return pod.trouble_message;
       const int64_t age_ms = pod.ready_since_ms > 0 ? sight_.now_ms - pod.ready_since_ms : 0;
       if (age_ms > sight_.ready_patience_ms)
-        return fmt::format("controller {} hasn't been ready for {}", pod.broker.value(),
+        return fmt::format("controller {} has not been ready for {}", pod.broker.value(),
                            RoughDuration(age_ms));
     }
     return "";
@@ -77,7 +78,7 @@ class Planner {
     if (pod.deleting) return fmt::format("controller {} is being restarted", id);
     if (sight_.changing(pod.broker)) return fmt::format("the Pod of controller {} is changing", id);
     if (pod.name.empty()) return fmt::format("controller {} has no Pod yet", id);
-    return pod.ready ? "" : fmt::format("controller {} isn't ready", id);
+    return pod.ready ? "" : fmt::format("controller {} is not ready", id);
   }
 
   // Returns true if `id` is a caught-up voter.
@@ -95,7 +96,7 @@ class Planner {
     if (voters.size() > 2) return WhyNoRestart(*sight_.topology, id);
     for (const QuorumVoter& voter : voters) {
       if (voter.id != id && !Counts(voter.id))
-        return fmt::format("voter {} of the quorum lags behind", voter.id.value());
+        return fmt::format("voter {} has not caught up with the quorum leader", voter.id.value());
     }
     return "";
   }

@@ -58,8 +58,8 @@ class ControllerRollTest : public testing::Test {
 
 TEST_F(ControllerRollTest, OneAtATimeTheActiveOneLast) {
   EXPECT_EQ(Plan(&*topology_),
-            "1001 | 1000 1002 | controller 1001 goes first, 2 more in all | the controllers are restarted "
-            "first | ");
+            "1001 | 1000 1002 | controller 1001 must restart first (remaining controllers: 2) | the "
+            "controllers are restarted first | ");
   EXPECT_EQ(permits_, 1);
   topology_->quorum.leader = NodeId(1001);
   EXPECT_EQ(Plan(&*topology_).substr(0, 16), "1000 | 1001 1002");
@@ -67,14 +67,15 @@ TEST_F(ControllerRollTest, OneAtATimeTheActiveOneLast) {
   EXPECT_EQ(Plan(&*topology_),
             "| 1001 1002 | controller 1000 has no Pod yet | the controllers are restarted first | ");
   cluster_ = TestCluster(kBefore);
-  EXPECT_EQ(Plan(&*topology_), "| |  |  | ") << "one that is away holds up nobody else";
+  EXPECT_EQ(Plan(&*topology_), "| |  |  | ") << "a missing controller does not delay other restarts";
 }
 
 TEST_F(ControllerRollTest, RequiresCaughtUpMajority) {
   topology_.Behind(1002, 60'000);
-  EXPECT_EQ(Plan(&*topology_).substr(0, 35), "| 1000 1001 1002 | it is one of 3 v");
+  EXPECT_EQ(Plan(&*topology_).substr(0, 53), "| 1000 1001 1002 | the quorum needs 2 of its 3 voters");
   EXPECT_EQ(Plan(nullptr),
-            "| 1000 1001 1002 | no broker tells who votes | the controllers are restarted first | ");
+            "| 1000 1001 1002 | no broker answers, so the operator cannot check the quorum | the controllers "
+            "are restarted first | ");
 }
 
 TEST_F(ControllerRollTest, RestartsSoleVoter) {
@@ -86,11 +87,11 @@ TEST_F(ControllerRollTest, RestartsSoleVoter) {
 
 TEST_F(ControllerRollTest, RestartsUnreadyControllersFirst) {
   as_ = {{1002, ""}};
-  EXPECT_EQ(Plan(&*topology_).substr(0, 46), "| 1000 1001 1002 | controller 1002 isn't ready")
-      << "it votes, whatever its probe says";
+  EXPECT_EQ(Plan(&*topology_).substr(0, 47), "| 1000 1001 1002 | controller 1002 is not ready")
+      << "the controller is a voter even though its probe fails";
   topology_.Behind(1002, 60'000);
   EXPECT_EQ(Plan(&*topology_).substr(0, 16), "1002 | 1000 1001");
-  EXPECT_EQ(permits_, 0) << "nobody misses it";
+  EXPECT_EQ(permits_, 0) << "the quorum does not depend on the controller";
   // Without a topology, they restart one at a time while any controller is ready, and otherwise all at once.
   EXPECT_EQ(Plan(nullptr).substr(0, 16), "1002 | 1000 1001");
   as_ = {{1001, ""}, {1002, ""}};

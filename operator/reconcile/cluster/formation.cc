@@ -12,6 +12,7 @@
 #include "operator/reconcile/cluster/pod_state.h"
 #include "operator/reconcile/cluster/renewal_steps.h"
 #include "operator/reconcile/cluster/replication_defaults.h"
+#include "operator/reconcile/message_text.h"
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
 
@@ -78,9 +79,8 @@ std::string WhyTheyStay(const api::ClusterSpec& spec, const std::vector<int32_t>
         std::find_if(going.begin(), going.end(), [&](int32_t id) { return quorum.IsController(id); });
     if (voter != going.end()) {
       return fmt::format(
-          "broker {0} is one of {1} voters that can't change, as the Cluster was made by an older operator: "
-          "set "
-          "brokers to {1} or more, and let no annotation name one of those",
+          "broker {0} is one of the {1} voters of a static quorum, which an older operator created; set "
+          "spec.brokers to at least {1}, and do not list a voter in the annotation dohle.dev/remove-brokers",
           *voter, quorum.controllers);
     }
   }
@@ -96,8 +96,8 @@ std::string WhyTheyStay(const api::ClusterSpec& spec, const std::vector<int32_t>
   }
   if (widest == nullptr) return "";
   return fmt::format(
-      "topic {} has {} replicas, more than the {} brokers that would be left. Lower the topic's "
-      "replication factor, or set spec.brokers back to {}",
+      "topic {} has {} replicas, more than the {} brokers that would be left; lower the topic's replication "
+      "factor, or set spec.brokers back to {}",
       topology->topics[widest->topic].name, widest->replicas.size() - widest->removing.size(), left, there);
 }
 
@@ -140,7 +140,7 @@ void ChooseRenewal(const ClusterResource& cluster, const LiveObjects& live,
   if (!cluster.meta.Annotation(resources::kFenceAnnotation).empty())
     hold = fmt::format("the annotation {} is set", resources::kFenceAnnotation);
   if (!formation->leaving.empty())
-    hold = fmt::format("broker {} is being taken away first", fmt::join(formation->leaving, ", "));
+    hold = fmt::format("the removal of broker {} must finish first", fmt::join(formation->leaving, ", "));
   std::vector<Member> all;
   for (const auto& [id, member] : members) all.push_back(member);
   formation->renewals = RenewalsOf(cluster, live, all, topology, hold);
@@ -233,8 +233,8 @@ Formation OfStandalone(const ClusterResource& cluster, const Claimed& data) {
   formation.members.push_back(data.brokers.begin()->second);
   if (cluster.spec.brokers > 1) {
     formation.refusal =
-        "its data is of a Cluster that an older operator made with one broker, which can't get more: set "
-        "brokers to 1, or make another Cluster";
+        "an older operator created this cluster with a single broker, and no other broker can join it; set "
+        "spec.brokers to 1, or create a new Cluster";
   }
   return formation;
 }
@@ -314,8 +314,8 @@ PlannedStep RefusedScaling(const ClusterResource& cluster, const Formation& form
   step.name = cluster.meta.name;
   step.shown.action = "Scale";
   step.shown.object = "Cluster/" + cluster.meta.name.name;
-  step.shown.reason =
-      fmt::format("{} brokers are asked for, {} run", cluster.spec.brokers, formation.members.size());
+  step.shown.reason = fmt::format("spec.brokers is {}, and the cluster has {}", cluster.spec.brokers,
+                                  CountText(formation.members.size(), "broker"));
   step.shown.blocked_by = formation.refusal;
   return step;
 }

@@ -169,11 +169,10 @@ TEST(FormationTest, RefusesScaleInBelowReplicationFactor) {
   topology.Topic("t", {{0, 1, 2}});
   const Formation formation = FormationOf(Of(2), live, &*topology);
   EXPECT_EQ(Members(formation), "0* 1* 2* 3");
-  EXPECT_EQ(
-      ToText({RefusedScaling(Of(2), formation)}),
-      "Scale Cluster/quickstart: 2 brokers are asked for, 4 run | blocked: topic t has 3 replicas, more "
-      "than the 2 brokers that would be left. Lower the topic's replication factor, or set spec.brokers "
-      "back to 4\n");
+  EXPECT_EQ(ToText({RefusedScaling(Of(2), formation)}),
+            "Scale Cluster/quickstart: spec.brokers is 2, and the cluster has 4 brokers | blocked: topic t "
+            "has 3 replicas, more than the 2 brokers that would be left; lower the topic's replication "
+            "factor, or set spec.brokers back to 4\n");
   EXPECT_EQ(FormationOf(Of(3), live, &*topology).refusal, "");
   const Formation unknown = FormationOf(Of(3), live, nullptr);
   EXPECT_EQ(Members(unknown), "0* 1* 2* 3");
@@ -189,19 +188,19 @@ TEST(FormationTest, ARemovalGoesStepByStep) {
   MarkRemoval(live, 3, "draining");
   EXPECT_EQ(now(), "0* 1* 2* 3!draining");
   topology->partitions[0].replicas = {NodeId(0), NodeId(1)};
-  EXPECT_EQ(now(), "0* 1* 2* 3!draining") << "it isn't closed and votes";
+  EXPECT_EQ(now(), "0* 1* 2* 3!draining") << "the broker is not cordoned and is still a voter";
   topology.Cordon(3);
-  EXPECT_EQ(now(), "0* 1* 2* 3!draining") << "it votes";
+  EXPECT_EQ(now(), "0* 1* 2* 3!draining") << "the broker is still a voter";
   topology->quorum.voters.pop_back();
   EXPECT_EQ(now(), "0* 1* 2* 3!stopping-");
   MarkRemoval(live, 3, "stopping");
   EXPECT_EQ(now(), "0* 1* 2* 3!stopping-");
   RemovePod(live, 3);
   topology.Fence(3);
-  EXPECT_EQ(now(), "0* 1* 2* 3!stopping-") << "the cluster knows it still";
+  EXPECT_EQ(now(), "0* 1* 2* 3!stopping-") << "the broker is still registered";
   topology->brokers.pop_back();
   EXPECT_EQ(now(), "0* 1* 2* 3!done-");
-  EXPECT_EQ(MembersOf(Of(3), live), "0* 1* 2* 3!stopping-") << "nobody tells";
+  EXPECT_EQ(MembersOf(Of(3), live), "0* 1* 2* 3!stopping-") << "the state is not reported by any broker";
   MarkRemoval(live, 3, "done");
   EXPECT_EQ(now(), "0* 1* 2*");
   EXPECT_EQ(now(4), "0* 1* 2* 3");
@@ -216,11 +215,11 @@ TEST(FormationTest, RemovalCanBeCancelledAtAnyTime) {
   RemovePod(live, 3);
   EXPECT_EQ(wanted(), "0* 1* 2* 3!draining");
   MarkRemoval(live, 3, "draining");
-  EXPECT_EQ(wanted(), "0* 1* 2* 3!draining") << "it is closed still";
+  EXPECT_EQ(wanted(), "0* 1* 2* 3!draining") << "the broker is still cordoned";
   topology.Broker(3).cordoned = false;
   EXPECT_EQ(wanted(), "0* 1* 2* 3");
   const Formation formation = FormationOf(Of(4), live, &*topology);
-  EXPECT_TRUE(formation.Find(3)->marked) << "the claim's annotation is taken back";
+  EXPECT_TRUE(formation.Find(3)->marked) << "the claim's annotation must be removed";
   // A topic that is created during the removal can also cancel it.
   topology.Topic("t", {{0, 1, 2, 3}});
   EXPECT_EQ(MembersOf(Of(3), live, &topology), "0* 1* 2* 3");
@@ -268,10 +267,9 @@ TEST(FormationTest, StaticVotersStay) {
   EXPECT_EQ(MembersOf(five, live, &topology), "0 1 2 3 4");
   EXPECT_EQ(FormationOf(five, live, &*topology).quorum, fixed);
   EXPECT_EQ(MembersOf(Of(3), live, &topology), "0 1 2 3!draining 4!draining");
-  EXPECT_EQ(
-      FormationOf(Of(2), live, &*topology).refusal,
-      "broker 2 is one of 3 voters that can't change, as the Cluster was made by an older operator: set "
-      "brokers to 3 or more, and let no annotation name one of those");
+  EXPECT_EQ(FormationOf(Of(2), live, &*topology).refusal,
+            "broker 2 is one of the 3 voters of a static quorum, which an older operator created; set "
+            "spec.brokers to at least 3, and do not list a voter in the annotation dohle.dev/remove-brokers");
   EXPECT_EQ(ToText(PlanCluster("quickstart", "cluster-uid", DesiredObjects(five, live, {}), live)), "");
 }
 
@@ -284,8 +282,8 @@ TEST(FormationTest, StandaloneClusterCannotGrow) {
   EXPECT_EQ(Members(formation), "0");
   EXPECT_TRUE(formation.quorum.standalone());
   EXPECT_EQ(formation.refusal,
-            "its data is of a Cluster that an older operator made with one broker, which can't get more: set "
-            "brokers to 1, or make another Cluster");
+            "an older operator created this cluster with a single broker, and no other broker can join it; "
+            "set spec.brokers to 1, or create a new Cluster");
   EXPECT_EQ(ToText(PlanCluster("quickstart", "cluster-uid", DesiredObjects(one, live, {}), live)), "");
 }
 

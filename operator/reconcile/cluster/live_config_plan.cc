@@ -82,7 +82,7 @@ PlannedStep Set(const ClusterResource& cluster, std::vector<AlterConfigs::Change
   step.name = cluster.meta.name;
   step.shown.action = "AlterConfig";
   step.shown.object = "Cluster/" + cluster.meta.name.name;
-  step.shown.reason = fmt::format("set while the brokers run: {}", Text(changes));
+  step.shown.reason = fmt::format("the configuration changes without a restart: {}", Text(changes));
   step.action = std::make_shared<const KafkaAction>(AlterConfigs{std::move(changes)});
   return step;
 }

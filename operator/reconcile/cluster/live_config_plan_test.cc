@@ -28,9 +28,9 @@ TEST(LiveConfigPlanTest, SetsDesiredValues) {
 
 TEST(LiveConfigPlanTest, RemovesOnlyItsOwnSettings) {
   EXPECT_EQ(Plan({}, {{"a", "1"}}, ConfigValues{{"a", "1"}, {"of.others", "x"}}), "a=- | a=1")
-      << "remembered until it is seen to be gone";
+      << "the key is remembered until its removal has been observed";
   EXPECT_EQ(Plan({}, {{"a", "1"}}, ConfigValues{{"of.others", "x"}}), "|");
-  EXPECT_EQ(Plan({}, {{"a", "1"}}, ConfigValues{{"a", "7"}}), "|") << "somebody else has set it since";
+  EXPECT_EQ(Plan({}, {{"a", "1"}}, ConfigValues{{"a", "7"}}), "|") << "another client has changed the value";
 }
 
 TEST(LiveConfigPlanTest, FallsBackWhereThereMustBeAValue) {
@@ -50,9 +50,10 @@ TEST(LiveConfigPlanTest, DynamicChangeRestartsNoBroker) {
   std::vector<DesiredObject> desired = DesiredObjects(after, live, {});
   const auto steps = ApplyLiveConfig(after, live, ConfigValues(), {}, &desired);
   ASSERT_EQ(steps.size(), 1U);
-  EXPECT_EQ(steps[0].shown.reason, "set while the brokers run: log.retention.ms=1000");
-  EXPECT_EQ(reconcile::ToText(PlanCluster("quickstart", "cluster-uid", desired, live)),
-            "ApplyConfigMap ConfigMap/quickstart-config: metadata.annotations differs from what is asked\n");
+  EXPECT_EQ(steps[0].shown.reason, "the configuration changes without a restart: log.retention.ms=1000");
+  EXPECT_EQ(
+      reconcile::ToText(PlanCluster("quickstart", "cluster-uid", desired, live)),
+      "ApplyConfigMap ConfigMap/quickstart-config: metadata.annotations differs from the desired value\n");
   desired = DesiredObjects(before, live, {});
   EXPECT_TRUE(ApplyLiveConfig(before, live, ConfigValues(), {}, &desired).empty());
   EXPECT_EQ(reconcile::ToText(PlanCluster("quickstart", "cluster-uid", desired, live)), "");
@@ -86,9 +87,10 @@ TEST(LiveConfigPlanTest, SetsThrottleInSeparateStep) {
   std::vector<DesiredObject> desired = DesiredObjects(cluster, live, {});
   const auto steps = ApplyLiveConfig(cluster, live, ConfigValues(), {{kLeaderThrottle, "1000"}}, &desired);
   ASSERT_EQ(steps.size(), 2U);
-  EXPECT_EQ(steps[0].shown.reason, "set while the brokers run: log.retention.ms=soon");
+  EXPECT_EQ(steps[0].shown.reason, "the configuration changes without a restart: log.retention.ms=soon");
   EXPECT_FALSE(steps[0].background);
-  EXPECT_EQ(steps[1].shown.reason, "set while the brokers run: leader.replication.throttled.rate=1000");
+  EXPECT_EQ(steps[1].shown.reason,
+            "the configuration changes without a restart: leader.replication.throttled.rate=1000");
 }
 
 TEST(LiveConfigPlanTest, DynamicRetentionStaysUntilEveryBrokerHasTheStaticOne) {

@@ -23,21 +23,24 @@ void ReadAnnotations(const OwnedObject& pod, RackFinding& finding) {
 bool ReadNode(const StatusOr<Json>& node, const std::string& label, RackFinding& finding) {
   if (absl::IsPermissionDenied(node.status())) {
     finding.problem =
-        "brokers have no rack: the operator may not read Nodes; grant it `get` on them (rbac.readNodes of "
-        "the chart), or remove spec.rack";
+        "The brokers have no rack, because the operator may not read Nodes. Grant it `get` on Nodes "
+        "(rbac.readNodes in the Helm chart), or remove spec.rack.";
     return true;
   }
   if (!node.ok()) {
     finding.problem =
-        fmt::format("the broker on Node {} has no rack: {}", finding.node, Message(node.status()));
+        fmt::format("The broker on Node {} has no rack, because the operator cannot read the Node: {}",
+                    finding.node, Message(node.status()));
     return finding.started;
   }
   const auto meta = k8s::ReadMeta(*node);
   if (!meta.ok()) return false;
   finding.rack = meta->Label(label);
   if (finding.rack.empty()) {
-    finding.problem =
-        fmt::format("the broker on Node {} has no rack: the Node has no label {}", finding.node, label);
+    finding.problem = fmt::format(
+        "The broker on Node {} has no rack, because the Node has no label {}. Label the Node, or change "
+        "spec.rack.",
+        finding.node, label);
   }
   return true;
 }

@@ -14,16 +14,16 @@ TEST(OccupancyTest, BrokerIsEmptyWithoutReplicasOrVoteOnceClosed) {
   topology.Topic("a", {{1, 0}}).Cordon(0).Cordon(1).Cordon(2);
   topology->partitions[0].adding = {k1};
   topology->partitions[0].removing = {k0};
-  EXPECT_EQ(ReplicasOn(*topology, k0), 1) << "it leaves, and is there still";
-  EXPECT_EQ(ReplicasOn(*topology, k1), 1) << "it is on its way";
+  EXPECT_EQ(ReplicasOn(*topology, k0), 1) << "a replica that is being removed still counts";
+  EXPECT_EQ(ReplicasOn(*topology, k1), 1) << "a replica that is being added counts";
   EXPECT_FALSE(IsEmpty(*topology, k1));
   EXPECT_TRUE(IsEmpty(*topology, k2));
-  EXPECT_FALSE(IsEmpty(*topology, k3)) << "it takes replicas still";
+  EXPECT_FALSE(IsEmpty(*topology, k3)) << "the broker is not cordoned";
   topology.Fence(3);
   EXPECT_TRUE(IsEmpty(*topology, k3));
   topology->partitions.clear();
   EXPECT_TRUE(IsEmpty(*topology, k1));
-  EXPECT_FALSE(IsEmpty(*topology, k0)) << "it votes";
+  EXPECT_FALSE(IsEmpty(*topology, k0)) << "the broker is still a voter";
 }
 
 TEST(OccupancyTest, UnregisteredBrokerIsClosed) {

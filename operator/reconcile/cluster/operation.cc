@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <vector>
 
-#include "operator/reconcile/balancing/message_text.h"
 #include "operator/reconcile/byte_size_text.h"
 #include "operator/reconcile/cluster/cluster_status.h"
 #include "operator/reconcile/cluster/occupancy.h"
+#include "operator/reconcile/message_text.h"
 #include "operator/resources/member.h"
 #include "operator/resources/names.h"
 

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "operator/api/time_text.h"
+#include "operator/reconcile/message_text.h"
 #include "operator/resources/names.h"
 #include "operator/resources/node_text.h"
 
@@ -58,22 +59,23 @@ void ReadContainer(const Json& container, PodState& state) {
     state.trouble = reason == "OOMKilled" ? "OutOfMemory" : "BrokerCrashLooping";
     state.trouble_message =
         reason == "OOMKilled"
-            ? fmt::format("the {} in Pod {} was killed for want of memory: raise spec.{}resources", kind,
-                          state.name, dedicated ? "dedicatedControllers." : "")
-            : fmt::format(
-                  "the {} in Pod {} ended with code {}, after {} restarts{}: see `kubectl logs {} "
-                  "--previous`",
-                  kind, state.name, code, FindInt(container, "restartCount", 0),
-                  LastWords(FindString(container, "lastState.terminated.message")), state.name);
+            ? fmt::format(
+                  "the {} in Pod {} was killed because it ran out of memory; raise the memory in "
+                  "spec.{}resources",
+                  kind, state.name, dedicated ? "dedicatedControllers." : "")
+            : fmt::format("the {} in Pod {} exited with code {} after {}{}; see `kubectl logs {} --previous`",
+                          kind, state.name, code, CountText(FindInt(container, "restartCount", 0), "restart"),
+                          LastWords(FindString(container, "lastState.terminated.message")), state.name);
   } else if (waiting == "ImagePullBackOff" || waiting == "ErrImagePull" || waiting == "InvalidImageName" ||
              waiting == "ErrImageNeverPull") {
     state.trouble = "ImageUnavailable";
     state.trouble_message =
-        fmt::format("the image of Pod {} can't be had ({}): {}", state.name, waiting, message);
+        fmt::format("the image of Pod {} cannot be pulled ({}): {}", state.name, waiting, message);
   } else if (waiting == "CreateContainerConfigError" || waiting == "CreateContainerError" ||
              waiting == "RunContainerError") {
     state.trouble = "ContainerFailed";
-    state.trouble_message = fmt::format("Pod {}: {}: {}", state.name, waiting, message);
+    state.trouble_message =
+        fmt::format("the container of Pod {} cannot start ({}): {}", state.name, waiting, message);
   }
 }
 
@@ -116,8 +118,8 @@ PodState Read(const OwnedObject& pod) {
     if (type == "PodScheduled" && status == "False") {
       state.trouble = "Unschedulable";
       state.no_node_for_volume = IsForVolumes(FindString(condition, "message"));
-      state.trouble_message =
-          fmt::format("no node takes Pod {}: {}", state.name, FindString(condition, "message"));
+      state.trouble_message = fmt::format("Pod {} cannot be scheduled on any Node: {}", state.name,
+                                          FindString(condition, "message"));
     }
   }
   state.started = state.ready;

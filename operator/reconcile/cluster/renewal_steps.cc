@@ -31,19 +31,20 @@ std::vector<PlannedStep> Empty(const ClusterResource& cluster, const RenewalPlan
   const int32_t id = *renewals.broker;
   const std::vector<NodeId> leaving = {NodeId(id)};
   if (!IsClosed(topology, NodeId(id)))
-    return {Wait(cluster, id, renewals.reason, "it is to be closed to new replicas")};
+    return {Wait(cluster, id, renewals.reason,
+                 "the broker must be cordoned first, so that it gets no new replicas")};
   std::vector<ReassignPartitions::Move> moves = MovesOnto(topology, leaving);
   Drain drain = MovesOff(topology, leaving);
   for (auto& move : drain.moves) moves.push_back(std::move(move));
   if (moves.empty() && !drain.no_room_for.empty()) {
-    return {
-        Wait(cluster, id, renewals.reason,
-             fmt::format("no other broker has room for {}: give them larger volumes", drain.no_room_for))};
+    return {Wait(
+        cluster, id, renewals.reason,
+        fmt::format("no other broker has room for partition {}; enlarge their volumes", drain.no_room_for))};
   }
   if (moves.empty()) return {Wait(cluster, id, renewals.reason, WhyNotStopped(topology, NodeId(id)))};
   PlannedStep step = RenewalStep(cluster, kBroker, id,
-                                 fmt::format("{}: {} of {} replicas move to other brokers", renewals.reason,
-                                             moves.size(), ReplicasOn(topology, NodeId(id))),
+                                 fmt::format("{}, so the operator moves {} of {} replicas to other brokers",
+                                             renewals.reason, moves.size(), ReplicasOn(topology, NodeId(id))),
                                  "");
   step.shown.action = "MoveReplicas";
   step.action = std::make_shared<const KafkaAction>(ReassignPartitions{std::move(moves)});
@@ -75,7 +76,7 @@ std::vector<PlannedStep> DeleteClaims(const ClusterResource& cluster, int32_t id
     step.name = name;
     step.uid = object.meta.uid;
     step.shown = {"DeleteClaim", "PersistentVolumeClaim/" + name.name,
-                  fmt::format("{}; nobody needs what is on it", reason), ""};
+                  fmt::format("{}, and no partition depends on the old volume", reason), ""};
   }
   return steps;
 }
@@ -155,11 +156,12 @@ std::vector<PlannedStep> PlanRenewal(const ClusterResource& cluster, const Forma
         pods != live.end() &&
         pods->second.contains({cluster.meta.name.ns, resources::PodName(cluster.meta.name.name, id)});
     if (topology == nullptr) {
-      steps.push_back(Wait(cluster, id, renewals.reason, "no broker tells what there is"));
+      steps.push_back(Wait(cluster, id, renewals.reason,
+                           "no broker answers, so the operator cannot check where the replicas are"));
     } else if (member != nullptr && member->runs) {
       steps = Empty(cluster, renewals, *topology);
     } else if (has_pod) {
-      steps.push_back(Wait(cluster, id, renewals.reason, "it is to be stopped"));
+      steps.push_back(Wait(cluster, id, renewals.reason, "the broker must stop first"));
     } else if (std::string why = WhyNotDeleted(*topology, NodeId(id)); !why.empty()) {
       steps.push_back(Wait(cluster, id, renewals.reason, std::move(why)));
     } else {

@@ -61,52 +61,53 @@ TEST_F(RenewalStepsTest, DrainsStopsAndRestartsBrokerOnNewVolume) {
       Turn(Spec("fast")),
       R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: the broker is drained before its volumes are replaced
 Cordon Broker/1: the broker gets no new replicas while its volumes are replaced
-RenewVolumes Broker/1: volume data is of storage class slow and shall be of fast | blocked: it is to be closed to new replicas
-RenewVolumes Broker/2: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
-RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
+RenewVolumes Broker/1: volume data must change from storage class slow to fast | blocked: the broker must be cordoned first, so that it gets no new replicas
+RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
 )");
   topology_.Cordon(1);
   EXPECT_EQ(
       Turn(Spec("fast")),
-      R"(MoveReplicas Broker/1: volume data is of storage class slow and shall be of fast: 1 of 2 replicas move to other brokers
-RenewVolumes Broker/2: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
-RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
+      R"(MoveReplicas Broker/1: volume data must change from storage class slow to fast, so the operator moves 1 of 2 replicas to other brokers
+RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
 )");
   topology_->partitions[0].replicas = topology_->partitions[0].in_sync = {NodeId(2)};
   EXPECT_EQ(
       Turn(Spec("fast")),
       R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: no partition depends on the broker, so it is stopped to replace its volumes
-StopBroker Pod/quickstart-broker-1: volume data is of storage class slow and shall be of fast, and no partition depends on the broker
-RenewVolumes Broker/1: volume data is of storage class slow and shall be of fast | blocked: it is to be stopped
-RenewVolumes Broker/2: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
-RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
+StopBroker Pod/quickstart-broker-1: volume data must change from storage class slow to fast, and no partition depends on the broker
+RenewVolumes Broker/1: volume data must change from storage class slow to fast | blocked: the broker must stop first
+RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
 )");
   EXPECT_EQ(
       Turn(Spec("fast")),
-      R"(RenewVolumes Broker/1: volume data is of storage class slow and shall be of fast | blocked: its broker serves still
-RenewVolumes Broker/2: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
-RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
-)") << "its Pod is gone, which nobody else has noticed";
+      R"(RenewVolumes Broker/1: volume data must change from storage class slow to fast | blocked: the controller has not fenced the broker yet
+RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+)") << "the Pod is gone, but the broker has not been fenced yet";
   topology_.Fence(1);
   topology_->partitions[1].in_sync = {NodeId(0), NodeId(2)};
   EXPECT_EQ(
       Turn(Spec("fast")),
-      R"(DeleteClaim PersistentVolumeClaim/data-quickstart-1: volume data is of storage class slow and shall be of fast; nobody needs what is on it
-RenewVolumes Broker/2: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
-RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
+      R"(DeleteClaim PersistentVolumeClaim/data-quickstart-1: volume data must change from storage class slow to fast, and no partition depends on the old volume
+RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
 )");
-  EXPECT_EQ(Turn(Spec("fast")),
-            R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: it doesn't exist yet
-ApplyPod Pod/quickstart-broker-1: it doesn't exist yet
-RenewVolumes Broker/2: volume data is of storage class slow and shall be of fast | blocked: broker 1 doesn't serve
-RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast | blocked: broker 1 doesn't serve
-)") << "made anew";
+  EXPECT_EQ(
+      Turn(Spec("fast")),
+      R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: the object does not exist yet
+ApplyPod Pod/quickstart-broker-1: the object does not exist yet
+RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: broker 1 is not serving
+RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: broker 1 is not serving
+)") << "the claim and the Pod are recreated";
   topology_.Broker(1).fenced = false;
   EXPECT_EQ(Turn(Spec("fast")),
             R"(Uncordon Broker/1: the broker stays in the cluster and accepts new replicas again
-RenewVolumes Broker/2: volume data is of storage class slow and shall be of fast | blocked: broker 1 takes no replicas yet
-RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast | blocked: broker 1 takes no replicas yet
-)") << "opened again, and the next one waits until it is filled";
+RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: broker 1 is still cordoned
+RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: broker 1 is still cordoned
+)") << "the broker is uncordoned, and the next one waits until it has its replicas";
 }
 
 // The quorum may need the vote of the stopped broker.
@@ -151,9 +152,9 @@ TEST_F(RenewalStepsTest, DoesNotGrowVolumeThatWillBeReplaced) {
       Turn(Spec("fast", "40Gi")),
       R"(ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-1: the broker is drained before its volumes are replaced
 Cordon Broker/1: the broker gets no new replicas while its volumes are replaced
-RenewVolumes Broker/1: volume data is of storage class slow and shall be of fast | blocked: it is to be closed to new replicas
-RenewVolumes Broker/2: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
-RenewVolumes Broker/0: volume data is of storage class slow and shall be of fast | blocked: broker 1 is first
+RenewVolumes Broker/1: volume data must change from storage class slow to fast | blocked: the broker must be cordoned first, so that it gets no new replicas
+RenewVolumes Broker/2: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
+RenewVolumes Broker/0: volume data must change from storage class slow to fast | blocked: the volumes of broker 1 are replaced first
 )");
 }
 

@@ -171,7 +171,7 @@ std::string WhyMarked(const Member& member, const Formation& formation) {
   }
   switch (member.removal) {
     case Removal::kNone:
-      return "its broker stays";
+      return "the claim's broker stays in the cluster";
     case Removal::kDraining:
       return formation.Leaves(member.id) ? "the broker is drained before it is removed"
                                          : "the removal of the broker was cancelled";
@@ -231,7 +231,7 @@ void Explain(const ClusterResource& cluster, const Formation& formation, std::ve
     step.shown.action = "StopBroker";
     const auto& fenced = formation.fenced;
     if (std::find(fenced.begin(), fenced.end(), member->id) != fenced.end()) {
-      step.shown.reason = fmt::format("the annotation {} names it", resources::kFenceAnnotation);
+      step.shown.reason = fmt::format("the annotation {} lists this node", resources::kFenceAnnotation);
     } else if (cluster.spec.hibernated) {
       step.shown.reason = "spec.hibernated is set";
     } else if (formation.Renewed(member->id)) {
@@ -245,11 +245,12 @@ void Explain(const ClusterResource& cluster, const Formation& formation, std::ve
 std::string WhyNoRestartWhileScaling(const Formation& formation,
                                      const std::vector<PlannedStep>& scale_steps) {
   if (!formation.leaving.empty())
-    return fmt::format("broker {} is being taken away", fmt::join(formation.leaving, ", "));
+    return fmt::format("the removal of broker {} must finish first", fmt::join(formation.leaving, ", "));
   if (formation.renewals.broker)
-    return fmt::format("broker {} gets its volumes anew", *formation.renewals.broker);
+    return fmt::format("the volumes of broker {} are being replaced", *formation.renewals.broker);
   if (formation.controller_renewals.broker)
-    return fmt::format("controller {} gets its volume anew", *formation.controller_renewals.broker);
+    return fmt::format("the volume of controller {} is being replaced",
+                       *formation.controller_renewals.broker);
   for (const PlannedStep& step : scale_steps) {
     if (step.action == nullptr) continue;
     if (std::holds_alternative<AddVoter>(*step.action) || std::holds_alternative<RemoveVoter>(*step.action))

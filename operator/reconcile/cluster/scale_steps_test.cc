@@ -50,13 +50,13 @@ TEST_F(ScaleStepsTest, PlansNothingWhenClusterMatchesSpec) {
 TEST_F(ScaleStepsTest, ScalesInStepByStep) {
   EXPECT_EQ(Plan(Of(3)),
             "Cordon Broker/3: the broker is being removed, so it gets no new replicas\n"
-            "AddVoter Broker/2: 2 of 3 voters are there\n");
+            "AddVoter Broker/2: the quorum has 2 of the 3 voters that it needs\n");
   Mark("draining");
   topology_.Cordon(3);
   topology_->quorum.voters.push_back(topology_->quorum.observers.front());
   topology_->quorum.observers.clear();
   EXPECT_EQ(Plan(Of(3)),
-            "RemoveVoter Broker/3: it leaves, is gone, or isn't to vote any more\n"
+            "RemoveVoter Broker/3: the node is leaving, is gone, or should no longer be a voter\n"
             "MoveReplicas Broker/3: the operator moves 2 of 2 replicas to the remaining brokers\n");
   topology_->quorum.voters.erase(topology_->quorum.voters.begin() + 2);
   for (PartitionPlace& partition : topology_->partitions) {
@@ -76,9 +76,9 @@ TEST_F(ScaleStepsTest, ScalesInStepByStep) {
   }
   EXPECT_EQ(Plan(Of(3)), "");
   Mark("stopping");
-  EXPECT_EQ(Plan(Of(3)), "") << "its Pod is there still";
+  EXPECT_EQ(Plan(Of(3)), "") << "the Pod still exists";
   live_["pods"].erase({"ns", "quickstart-broker-3"});
-  EXPECT_EQ(Plan(Of(3)), "") << "it may be about to come back";
+  EXPECT_EQ(Plan(Of(3)), "") << "the broker may be about to return";
   topology_.Fence(3);
   EXPECT_EQ(Plan(Of(3)), "Unregister Broker/3: the broker has been drained and stopped\n");
 }
@@ -119,7 +119,7 @@ TEST_F(ScaleStepsTest, ExplainsWhyBrokerIsStopped) {
     return ToText(steps);
   };
   EXPECT_EQ(stops(Of(4), {{std::string(resources::kFenceAnnotation), "2"}}),
-            "StopBroker Pod/quickstart-broker-2: the annotation dohle.dev/fence names it\n");
+            "StopBroker Pod/quickstart-broker-2: the annotation dohle.dev/fence lists this node\n");
   EXPECT_EQ(stops(Of(4, R"(,"hibernated":true)"), {}),
             "StopBroker Pod/quickstart-broker-2: spec.hibernated is set\n");
   Mark("draining");
@@ -141,8 +141,8 @@ TEST_F(ScaleStepsTest, DeletesClaimsAccordingToPolicy) {
     return ToText(PlanClaimRemoval(cluster, formation, live_)) + ToText(steps);
   };
   const std::string budget =
-      "ApplyPodDisruptionBudget PodDisruptionBudget/quickstart: spec.minAvailable differs from what is "
-      "asked\n";
+      "ApplyPodDisruptionBudget PodDisruptionBudget/quickstart: spec.minAvailable differs from the desired "
+      "value\n";
   EXPECT_EQ(removed(Of(3)),
             budget +
                 "ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-3: the claim "

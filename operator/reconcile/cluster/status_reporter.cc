@@ -42,9 +42,10 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
 
   const api::ClusterStatus previous = std::exchange(status, StatusOf(*observed, clock_.WallTimeMs()));
   EmitConfigWarnings(cluster, previous.conditions, status.conditions, &events_);
-  if (status.phase != previous.phase) log::Info("operator", "cluster {} is {}", ToString(name), status.phase);
+  if (status.phase != previous.phase)
+    log::Info("operator", "Cluster {} is in phase {}.", ToString(name), status.phase);
   for (const ClusterEvent& event : history.event_filter.OnStatus(status, observed->operation, now_ms)) {
-    log::Info("operator", "cluster {}: {}: {}", ToString(name), event.reason, event.note);
+    log::Info("operator", "Cluster {}: {}: {}", ToString(name), event.reason, event.note);
     if (event.warning) {
       events_.Warning(k8s::kClusters, cluster.meta, event.reason, "Reconcile", event.note);
     } else {
@@ -56,7 +57,7 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
 
 void StatusReporter::StepDone(const ClusterResource& cluster, const PlannedStep& step) {
   const api::PlanStep& shown = step.shown;
-  log::Info("operator", "cluster {}: {} {}: {}", ToString(cluster.meta.name), shown.action, shown.object,
+  log::Info("operator", "Cluster {}: {} {}: {}", ToString(cluster.meta.name), shown.action, shown.object,
             shown.reason);
   if (!histories_[cluster.meta.name].event_filter.IsWorthAnEvent(step)) return;
   events_.Normal(k8s::kClusters, cluster.meta, shown.action, shown.action,

@@ -41,8 +41,8 @@ env::Task<Status> TryPod(k8s::Client* client, std::shared_ptr<const k8s::Json> p
   std::string why(Message(status));
   for (size_t at = why.find(next); at != std::string::npos; at = why.find(next, at + name.size()))
     why.replace(at, next.size(), name);
-  co_return MakeStatus(status.code(), "Kubernetes refuses the Pod that is to take its place, so it stays: {}",
-                       why);
+  co_return MakeStatus(status.code(),
+                       "the running Pod is kept, because Kubernetes rejects its replacement: {}", why);
 }
 
 // One rejected object must not block everything else. For example, a node port that is already taken must not

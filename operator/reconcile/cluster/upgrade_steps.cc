@@ -91,7 +91,7 @@ std::vector<PlannedStep> PlanUpgradeSteps(const ClusterResource& cluster, const 
       ImageToRun({cluster.spec.image, follows, before.image, options.broker_image}, sight.brokers);
   if (std::string why = WhyNotImage(wanted, before); !why.empty()) {
     PlannedStep& refused =
-        steps.emplace_back(Step(cluster, "ChangeImage", fmt::format("{} is asked for", wanted)));
+        steps.emplace_back(Step(cluster, "ChangeImage", fmt::format("the requested image is {}", wanted)));
     refused.shown.blocked_by = std::move(why);
   }
   return steps;

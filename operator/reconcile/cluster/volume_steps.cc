@@ -165,7 +165,8 @@ std::vector<PlannedStep> TakeGrowth(const ClusterResource& cluster, const Volume
       step.degraded_as = kReasonResizeFailed;
     }
     if (!finding.size.limit.empty()) {
-      growth.push_back(About(cluster, finding, "it is to grow before it is full", finding.size.limit));
+      growth.push_back(
+          About(cluster, finding, "the volume must grow before it fills up", finding.size.limit));
       growth.back().far_off = true;
       growth.back().degraded_as = kReasonVolumeFull;
     }
@@ -190,9 +191,9 @@ void PlanRemounts(const ClusterResource& cluster, const VolumeFindings& findings
     step.name = name;
     step.uid = pod->meta.uid;
     step.restarts = NodeId(finding.broker);
-    step.shown = {
-        "RestartBroker", "Pod/" + name.name,
-        fmt::format("the file system of volume {} grows only when it is mounted anew", finding.volume), ""};
+    step.shown = {"RestartBroker", "Pod/" + name.name,
+                  fmt::format("the file system of volume {} grows only when it is remounted", finding.volume),
+                  ""};
   }
 }
 
@@ -201,8 +202,8 @@ Status ExplainRefusal(const PlannedStep& step, Status refused) {
   if (!growth || refused.code() != StatusCode::kPermissionDenied) return refused;
   const std::string storage_class = FindString(*step.body, "spec.storageClassName");
   return MakeStatus(refused.code(),
-                    "{}. Storage grows only where its StorageClass{} has allowVolumeExpansion: true: set it "
-                    "there, or set the size back",
+                    "{}. A volume can grow only if its StorageClass{} has allowVolumeExpansion: true. Set "
+                    "that field, or revert the size in the spec.",
                     Message(refused), storage_class.empty() ? "" : " " + storage_class);
 }
 

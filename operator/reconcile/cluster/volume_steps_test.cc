@@ -56,12 +56,13 @@ TEST_F(VolumeStepsTest, GrowsInPlaceAndIsFollowedToTheEnd) {
   Act(Has("10Gi"));
   EXPECT_EQ(Plan(k10), "");
   EXPECT_EQ(Plan(k20),
-            "GrowVolume PersistentVolumeClaim/data-quickstart-0: it grows from 10Gi to 20Gi, as is asked\n");
+            "GrowVolume PersistentVolumeClaim/data-quickstart-0: the volume grows from 10Gi to 20Gi, as the "
+            "spec requests\n");
   EXPECT_TRUE(steps_.at(0).background);
   Act(Has("10Gi"));
   EXPECT_EQ(Plan(k20),
-            "GrowVolume PersistentVolumeClaim/data-quickstart-0: it grows from 10Gi to 20Gi | blocked: its "
-            "storage driver hasn't begun\n");
+            "GrowVolume PersistentVolumeClaim/data-quickstart-0: the volume grows from 10Gi to 20Gi | "
+            "blocked: the storage driver has not started the resize yet\n");
   EXPECT_TRUE(steps_.at(0).awaited);
   Store(live_, k8s::kPersistentVolumeClaims, *live_["persistentvolumeclaims"].begin()->second->body,
         {{"status", Has("20Gi")}});
@@ -77,12 +78,11 @@ TEST_F(VolumeStepsTest, RestartsABrokerWhoseFileSystemWaits) {
                            {"status", "True"},
                            {"lastTransitionTime", "2026-01-01T00:01:00Z"}}};
   Act(status);
-  EXPECT_EQ(
-      Plan(k20),
-      "RestartBroker Pod/quickstart-broker-0: the file system of volume data grows only when it is mounted "
-      "anew\n"
-      "GrowVolume PersistentVolumeClaim/data-quickstart-0: it grows from 10Gi to 20Gi | blocked: its file "
-      "system grows only when it is mounted anew: its broker is to be restarted\n");
+  EXPECT_EQ(Plan(k20),
+            "RestartBroker Pod/quickstart-broker-0: the file system of volume data grows only when it is "
+            "remounted\n"
+            "GrowVolume PersistentVolumeClaim/data-quickstart-0: the volume grows from 10Gi to 20Gi | "
+            "blocked: the file system grows only when it is remounted, so the broker must restart\n");
   EXPECT_EQ(steps_.at(0).restarts, NodeId(0));
   EXPECT_EQ(steps_.at(0).uid, "uid-of-quickstart-broker-0");
 }
@@ -95,17 +95,16 @@ TEST_F(VolumeStepsTest, GrowsAFullVolumeUpToItsLimit) {
   topology.Broker(0).log_dirs = {{.path = "/var/lib/dohle/data/log", .bytes = 9 << 20}};
   EXPECT_EQ(
       Plan(storage, &*topology),
-      "GrowVolume PersistentVolumeClaim/data-quickstart-0: it is 90 % full (9437184 of 10485760 bytes), "
-      "more than 80 %: it grows from 10Mi to 12Mi, 12Mi at most\n");
+      "GrowVolume PersistentVolumeClaim/data-quickstart-0: the volume is 90 % full (9437184 of 10485760 "
+      "bytes), above the threshold of 80 %, so it grows from 10Mi to 12Mi (the limit is 12Mi)\n");
   Act(Has("12Mi"));
   topology.Broker(0).log_dirs[0].bytes = 11 << 20;
-  EXPECT_EQ(
-      Plan(storage, &*topology),
-      "GrowVolume PersistentVolumeClaim/data-quickstart-0: it is to grow before it is full | blocked: it is "
-      "92 % full (11534336 of 12582912 bytes), more than 80 %, and has reached its limit of 12Mi: raise "
-      "autoGrow.maxSize, or keep less\n");
+  EXPECT_EQ(Plan(storage, &*topology),
+            "GrowVolume PersistentVolumeClaim/data-quickstart-0: the volume must grow before it fills up | "
+            "blocked: the volume is 92 % full (11534336 of 12582912 bytes), above the threshold of 80 %, and "
+            "has reached its limit of 12Mi; raise autoGrow.maxSize, or reduce the retention of topics\n");
   EXPECT_EQ(steps_.at(0).degraded_as, kReasonVolumeFull);
-  EXPECT_EQ(Plan(storage, nullptr), "") << "what was grown stays";
+  EXPECT_EQ(Plan(storage, nullptr), "") << "a grown volume keeps its size";
 }
 
 TEST_F(VolumeStepsTest, AnnotatesSizeOnClaimsOfOlderOperators) {
@@ -113,7 +112,7 @@ TEST_F(VolumeStepsTest, AnnotatesSizeOnClaimsOfOlderOperators) {
   live_ = AsAsked(cluster);
   EXPECT_EQ(Plan(k10),
             "ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-0: "
-            "metadata.annotations.dohle.dev/size differs from what is asked\n");
+            "metadata.annotations.dohle.dev/size differs from the desired value\n");
 }
 
 TEST_F(VolumeStepsTest, AddsRemedyToRejectedGrowth) {
@@ -121,10 +120,9 @@ TEST_F(VolumeStepsTest, AddsRemedyToRejectedGrowth) {
   Act(Has("10Gi"));
   Plan(k20);
   const Status refused = MakeStatus(StatusCode::kPermissionDenied, "forbidden");
-  EXPECT_EQ(
-      Message(ExplainRefusal(steps_.at(0), refused)),
-      "forbidden. Storage grows only where its StorageClass has allowVolumeExpansion: true: set it there, "
-      "or set the size back");
+  EXPECT_EQ(Message(ExplainRefusal(steps_.at(0), refused)),
+            "forbidden. A volume can grow only if its StorageClass has allowVolumeExpansion: true. Set that "
+            "field, or revert the size in the spec.");
   EXPECT_EQ(Message(ExplainRefusal(PlannedStep{}, refused)), "forbidden");
 }
 

@@ -112,30 +112,33 @@ class Chooser {
   }
   VoterChange Add(const QuorumVoter& observer, size_t stay) const {
     VoterChange change{Kind::kAdd, observer.id, observer.directory,
-                       fmt::format("{} of {} voters are there", stay, wanted_)};
+                       fmt::format("the quorum has {} of the {} voters that it needs", stay, wanted_)};
     if (!Survives(nullptr, true)) {
       change.kind = Kind::kWait;
-      change.reason =
-          fmt::format("node {} can't become a voter before a majority is caught up", observer.id.value());
+      change.reason = fmt::format(
+          "node {} cannot become a voter until a majority of the voters has caught up", observer.id.value());
     }
     return change;
   }
   std::string WhyGoes(const QuorumVoter& voter) const {
-    if (!candidates_.contains(voter.id)) return "it leaves, is gone, or isn't to vote any more";
-    if (Replaced(voter)) return "it came back with another disk";
-    if (Away(voter)) return fmt::format("it has been away for {} s", voter.ms_since_caught_up / 1000);
-    return fmt::format("{} voters are enough", wanted_);
+    if (!candidates_.contains(voter.id))
+      return "the node is leaving, is gone, or should no longer be a voter";
+    if (Replaced(voter)) return "the node came back with a different disk";
+    if (Away(voter))
+      return fmt::format("the voter has not caught up for {} s", voter.ms_since_caught_up / 1000);
+    return fmt::format("the desired number of voters is {}", wanted_);
   }
   VoterChange Remove(const QuorumVoter& voter) const {
     VoterChange change{Kind::kRemove, voter.id, voter.directory, WhyGoes(voter)};
     if (quorum_.voters.size() == 1) {
       change.kind = Kind::kWait;
       change.reason =
-          fmt::format("voter {} is the only one: another must be caught up first", voter.id.value());
+          fmt::format("voter {} is the only voter, so another node must catch up and join the quorum first",
+                      voter.id.value());
     } else if (!Survives(&voter, false)) {
       change.kind = Kind::kWait;
-      change.reason =
-          fmt::format("voter {} can't go before a majority of the others is caught up", voter.id.value());
+      change.reason = fmt::format(
+          "voter {} cannot be removed until a majority of the other voters has caught up", voter.id.value());
     }
     return change;
   }

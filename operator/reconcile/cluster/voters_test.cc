@@ -38,9 +38,9 @@ TEST(VotersTest, MakesNoChangeToCorrectOrStaticQuorum) {
 
 TEST(VotersTest, AddsCaughtUpObserversOneAtATime) {
   TestTopology one({0, 1, 2}, {0});
-  EXPECT_EQ(Next(one, Brokers({0, 1, 2}), 3), "add 1: 1 of 3 voters are there");
+  EXPECT_EQ(Next(one, Brokers({0, 1, 2}), 3), "add 1: the quorum has 1 of the 3 voters that it needs");
   one.Behind(1, kCaughtUpMs + 1);
-  EXPECT_EQ(Next(one, Brokers({0, 1, 2}), 3), "add 2: 1 of 3 voters are there");
+  EXPECT_EQ(Next(one, Brokers({0, 1, 2}), 3), "add 2: the quorum has 1 of the 3 voters that it needs");
   one.Behind(2, -1);
   EXPECT_EQ(Next(one, Brokers({0, 1, 2}), 3), "");
 }
@@ -49,19 +49,21 @@ TEST(VotersTest, NeverAddsPreviousDiskOfNode) {
   TestTopology topology({0, 1, 2}, {0, 1});
   auto& observers = topology->quorum.observers;
   observers.insert(observers.begin(), {NodeId(2), DirectoryId(9, 9), 90, 3'000});
-  EXPECT_EQ(Next(topology, Brokers({0, 1, 2}), 3), "add 2: 2 of 3 voters are there");
+  EXPECT_EQ(Next(topology, Brokers({0, 1, 2}), 3), "add 2: the quorum has 2 of the 3 voters that it needs");
   EXPECT_EQ(NextVoterChange(topology->quorum, Brokers({0, 1, 2}), 3).directory, TestTopology::DirectoryOf(2));
 }
 
 TEST(VotersTest, RemovesDepartingVotersWithLeaderLast) {
   TestTopology three({0, 1, 2});
   three->quorum.leader = NodeId(2);
-  EXPECT_EQ(Next(three, Brokers({0}), 1), "remove 1: it leaves, is gone, or isn't to vote any more");
+  EXPECT_EQ(Next(three, Brokers({0}), 1),
+            "remove 1: the node is leaving, is gone, or should no longer be a voter");
   TestTopology two({0, 2});
   two->quorum.leader = NodeId(2);
-  EXPECT_EQ(Next(two, Brokers({0}), 1), "remove 2: it leaves, is gone, or isn't to vote any more");
+  EXPECT_EQ(Next(two, Brokers({0}), 1),
+            "remove 2: the node is leaving, is gone, or should no longer be a voter");
   TestTopology five({0, 1, 2, 3, 4});
-  EXPECT_EQ(Next(five, Brokers({0, 1, 2, 3, 4}), 3), "remove 4: 3 voters are enough");
+  EXPECT_EQ(Next(five, Brokers({0, 1, 2, 3, 4}), 3), "remove 4: the desired number of voters is 3");
 }
 
 TEST(VotersTest, ALeavingVoterWaitsForItsSuccessor) {
@@ -69,15 +71,17 @@ TEST(VotersTest, ALeavingVoterWaitsForItsSuccessor) {
   topology.Behind(3, 60'000);
   EXPECT_EQ(Next(topology, Brokers({0, 1, 3}), 3), "");
   topology.Behind(3, 0);
-  EXPECT_EQ(Next(topology, Brokers({0, 1, 3}), 3), "add 3: 2 of 3 voters are there");
+  EXPECT_EQ(Next(topology, Brokers({0, 1, 3}), 3), "add 3: the quorum has 2 of the 3 voters that it needs");
   TestTopology after({0, 1, 2, 3});
-  EXPECT_EQ(Next(after, Brokers({0, 1, 3}), 3), "remove 2: it leaves, is gone, or isn't to vote any more");
+  EXPECT_EQ(Next(after, Brokers({0, 1, 3}), 3),
+            "remove 2: the node is leaving, is gone, or should no longer be a voter");
 }
 
 TEST(VotersTest, RemovesLostVoterWithoutSuccessor) {
   TestTopology topology({0, 1, 2});
   topology.Behind(2, 20'000);
-  EXPECT_EQ(Next(topology, Brokers({0, 1}), 3), "remove 2: it leaves, is gone, or isn't to vote any more");
+  EXPECT_EQ(Next(topology, Brokers({0, 1}), 3),
+            "remove 2: the node is leaving, is gone, or should no longer be a voter");
 }
 
 TEST(VotersTest, NothingChangesWithoutAMajority) {
@@ -85,18 +89,18 @@ TEST(VotersTest, NothingChangesWithoutAMajority) {
   topology.Behind(1, 20'000).Behind(2, 20'000);
   // With node 3 as a fourth voter, only two of four would be caught up.
   EXPECT_EQ(Next(topology, Brokers({0, 1, 3}), 3),
-            "wait 3: node 3 can't become a voter before a majority is caught up");
+            "wait 3: node 3 cannot become a voter until a majority of the voters has caught up");
   EXPECT_EQ(Next(topology, Brokers({0}), 1),
-            "wait 2: voter 2 can't go before a majority of the others is caught up");
+            "wait 2: voter 2 cannot be removed until a majority of the other voters has caught up");
 }
 
 TEST(VotersTest, ReplacesVoterWhoseDiskChanged) {
   TestTopology topology({0, 1, 2});
   topology->quorum.observers.push_back({NodeId(2), DirectoryId(8, 8), 100, 0});
   topology.Behind(2, 0);
-  EXPECT_EQ(Next(topology, Brokers({0, 1, 2}), 3), "remove 2: it came back with another disk");
+  EXPECT_EQ(Next(topology, Brokers({0, 1, 2}), 3), "remove 2: the node came back with a different disk");
   topology->quorum.voters.pop_back();
-  EXPECT_EQ(Next(topology, Brokers({0, 1, 2}), 3), "add 2: 2 of 3 voters are there");
+  EXPECT_EQ(Next(topology, Brokers({0, 1, 2}), 3), "add 2: the quorum has 2 of the 3 voters that it needs");
   // The leader keeps reporting the removed voter for a while, with the time of its last contact.
   topology->quorum.voters.push_back({NodeId(2), DirectoryId(8, 8), 100, 0});
   topology->quorum.observers = {{NodeId(2), TestTopology::DirectoryOf(2), 90, 40'000}};
@@ -108,10 +112,11 @@ TEST(VotersTest, ReplacesUnreachableVoterIfCandidateExists) {
   topology.Behind(1, kLostVoterMs);
   EXPECT_EQ(Next(topology, Brokers({0, 1, 2, 3}), 3), "");
   topology.Behind(1, kLostVoterMs + 1000);
-  EXPECT_EQ(Next(topology, Brokers({0, 1, 2, 3}), 3), "add 3: 2 of 3 voters are there");
+  EXPECT_EQ(Next(topology, Brokers({0, 1, 2, 3}), 3),
+            "add 3: the quorum has 2 of the 3 voters that it needs");
   TestTopology after({0, 1, 2, 3});
   after.Behind(1, kLostVoterMs + 1000);
-  EXPECT_EQ(Next(after, Brokers({0, 1, 2, 3}), 3), "remove 1: it has been away for 121 s");
+  EXPECT_EQ(Next(after, Brokers({0, 1, 2, 3}), 3), "remove 1: the voter has not caught up for 121 s");
   TestTopology alone({0, 1, 2});
   alone.Behind(1, kLostVoterMs + 1000);
   EXPECT_EQ(Next(alone, Brokers({0, 1, 2}), 3), "");
@@ -128,8 +133,9 @@ TEST(VotersTest, AVoterThatTheLeaderNeverHeardOfIsLostAfterTheSameTime) {
   };
   EXPECT_EQ(next(5'000), "");
   EXPECT_EQ(next(5'000 + kLostVoterMs), "");
-  EXPECT_EQ(topology->quorum.voters[1].ms_since_caught_up, -1) << "unknown, not caught up";
-  EXPECT_EQ(next(6'000 + kLostVoterMs), "add 3: 2 of 3 voters are there");
+  EXPECT_EQ(topology->quorum.voters[1].ms_since_caught_up, -1)
+      << "an unknown lag must not count as caught up";
+  EXPECT_EQ(next(6'000 + kLostVoterMs), "add 3: the quorum has 2 of the 3 voters that it needs");
   // A brief return resets the timer.
   topology.Behind(1, 0);
   silent.Look(7'000 + kLostVoterMs, &topology->quorum);
@@ -140,11 +146,11 @@ TEST(VotersTest, AreSpreadOverRacks) {
   TestTopology topology({0, 1, 2, 3, 4}, {0});
   const Racks racks = {
       {NodeId(0), "a"}, {NodeId(1), "a"}, {NodeId(2), "b"}, {NodeId(3), "b"}, {NodeId(4), "c"}};
-  EXPECT_EQ(Next(topology, racks, 3), "add 2: 1 of 3 voters are there");
+  EXPECT_EQ(Next(topology, racks, 3), "add 2: the quorum has 1 of the 3 voters that it needs");
   TestTopology two({0, 1, 2, 3, 4}, {0, 2});
-  EXPECT_EQ(Next(two, racks, 3), "add 4: 2 of 3 voters are there");
+  EXPECT_EQ(Next(two, racks, 3), "add 4: the quorum has 2 of the 3 voters that it needs");
   TestTopology five({0, 1, 2, 3, 4});
-  EXPECT_EQ(Next(five, racks, 3), "remove 3: 3 voters are enough");
+  EXPECT_EQ(Next(five, racks, 3), "remove 3: the desired number of voters is 3");
 }
 
 // Starts from random voters and checks that the changes never have to wait and end at the desired voters.

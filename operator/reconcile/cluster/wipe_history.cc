@@ -56,7 +56,7 @@ void RecordWipes(const ClusterResource& cluster, const LiveObjects& live, HealPl
   if (entries == stored) return;
   for (HealStep& step : plan->steps) {
     if (step.cause.empty() || step.blocked()) continue;
-    step.blocked_by = "The operator records the replacement first.";
+    step.blocked_by = "the operator must record the replacement first";
     step.awaited = true;
   }
   const resources::Options any_options;  // The metadata does not depend on the options.
@@ -68,7 +68,8 @@ void RecordWipes(const ClusterResource& cluster, const LiveObjects& live, HealPl
       resources::Skeleton({cluster.meta, cluster.spec, any_options}, k8s::kConfigMaps, record.name.name);
   body["data"] = std::move(entries);
   record.body = std::make_shared<const Json>(std::move(body));
-  record.shown = {"ApplyConfigMap", "ConfigMap/" + record.name.name, "A volume is about to be replaced.", ""};
+  record.shown = {"ApplyConfigMap", "ConfigMap/" + record.name.name,
+                  "the operator records that a volume is about to be replaced", ""};
   steps->insert(steps->begin(), std::move(record));
 }
 

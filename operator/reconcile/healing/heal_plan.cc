@@ -6,15 +6,22 @@
 #include <utility>
 
 #include "operator/reconcile/healing/heal_safety.h"
+#include "operator/reconcile/message_text.h"
 #include "operator/reconcile/rough_duration.h"
 #include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {
 namespace {
 
-constexpr std::string_view kReportOnly = "spec.healing.mode is Report: set it to Auto, or do it yourself";
+constexpr std::string_view kReportOnly =
+    "spec.healing.mode is Report; set it to Auto, or perform the repair manually";
 
 std::string Named(const HealBroker& node) { return resources::NodeText(node.id.value()); }
+
+// Describes a problem whose repair cannot start, for the Degraded condition.
+std::string Blocked(const std::string& problem, const std::string& why) {
+  return AsSentence(fmt::format("{}. The operator cannot repair this yet: {}", problem, why));
+}
 
 class Planner {
  public:
@@ -61,9 +68,8 @@ class Planner {
     step.awaited = awaited;
   }
   void Tell(std::string reason, const HealStep& step) {
-    plan_.ailments.push_back({std::move(reason), step.blocked()
-                                                     ? fmt::format("{}: {}", step.reason, step.blocked_by)
-                                                     : step.reason});
+    plan_.ailments.push_back({std::move(reason), step.blocked() ? Blocked(step.reason, step.blocked_by)
+                                                                : AsSentence(step.reason)});
   }
 
   static bool Stuck(const HealBroker& broker) { return broker.deleting && broker.overdue_ms >= kStuckMs; }
@@ -79,9 +85,10 @@ class Planner {
   }
 
   void Restart(const HealBroker& broker) {
-    std::string reason = fmt::format("the quorum hasn't heard {} for {}, while its Pod {} runs",
-                                     Named(broker), RoughDuration(broker.fenced_ms), broker.pod);
-    if (broker.healed > 0) reason += fmt::format("; restarts for that so far: {}", broker.healed);
+    std::string reason =
+        fmt::format("the quorum has not heard from {} for {}, although its Pod {} is running", Named(broker),
+                    RoughDuration(broker.fenced_ms), broker.pod);
+    if (broker.healed > 0) reason += fmt::format(" (earlier restarts for this reason: {})", broker.healed);
     HealStep& step = Add(HealStep::Kind::kRestartPod, broker, std::move(reason));
     if (sight_.mode == api::HealingMode::kReport) Block(step, std::string(kReportOnly), false);
     Block(step, WhyNoRestart(*sight_.topology, broker.id), true);
@@ -91,26 +98,30 @@ class Planner {
     const bool another = std::any_of(plan_.steps.begin(), plan_.steps.end(), [&](const HealStep& before) {
       return &before != &step && before.kind == HealStep::Kind::kRestartPod && !before.blocked();
     });
-    if (another) Block(step, "another one is restarted first", true);
+    if (another) Block(step, "another hung node is restarted first", true);
     if (broker.back_off_ms > 0) {
-      Block(step, fmt::format("it isn't restarted again within {}", RoughDuration(broker.back_off_ms)), true);
+      Block(step,
+            fmt::format("the operator waits {} before it restarts the node again",
+                        RoughDuration(broker.back_off_ms)),
+            true);
     }
     Tell("BrokerHung", step);
   }
 
   void Bury(const HealBroker& broker) {
-    HealStep& step =
-        Add(HealStep::Kind::kForceDeletePod, broker,
-            fmt::format("Pod {} should have been gone {} ago", broker.pod, RoughDuration(broker.overdue_ms)));
+    HealStep& step = Add(
+        HealStep::Kind::kForceDeletePod, broker,
+        fmt::format("Pod {} should have terminated {} ago", broker.pod, RoughDuration(broker.overdue_ms)));
     const BrokerPlace* place = Place(broker.id);
     if (sight_.topology == nullptr) {
-      Block(step, "nobody tells whether it still serves", true);
+      Block(step, "no broker answers, so the operator cannot check whether the node is still running", true);
     } else if (place != nullptr && !place->fenced) {
-      Block(step,
-            fmt::format(
-                "the quorum still hears {}: Node {} doesn't do what the API server says; see its kubelet",
-                Named(broker), broker.node),
-            true);
+      Block(
+          step,
+          fmt::format(
+              "the quorum still hears from {}, so Node {} has not stopped the Pod; check the Node's kubelet",
+              Named(broker), broker.node),
+          true);
     }
     Block(step, WhyNotBuried(broker), false);
     if (sight_.mode == api::HealingMode::kReport) Block(step, std::string(kReportOnly), false);
@@ -135,14 +146,16 @@ class Planner {
     *awaited = false;
     if (sight_.mode == api::HealingMode::kReport) return std::string(kReportOnly);
     *awaited = true;
-    if (sight_.topology == nullptr) return "nobody tells what is on the other brokers";
+    if (sight_.topology == nullptr)
+      return "no broker answers, so the operator cannot check whether other replicas exist";
     const Emptied emptied = trouble.everything ? Emptied::kBroker : Emptied::kDirectory;
     if (std::string why = WhyNotEmptied(*sight_.topology, broker.id, emptied); !why.empty()) {
       *awaited = false;
-      return why + "; mend the disk, or delete the claim and the Pod yourself";
+      return why + "; repair the disk, or delete the claim and the Pod manually";
     }
     if (broker.unusable_ms < sight_.replace_after_ms)
-      return fmt::format("it has {} s to come back", sight_.replace_after_ms / 1000);
+      return fmt::format("the volume is given {} s to recover (spec.healing.replaceAfterSeconds)",
+                         sight_.replace_after_ms / 1000);
     for (const HealBroker& other : sight_.brokers) {
       if (other.id == broker.id) continue;
       if (IsBeingReplaced(other)) return fmt::format("the disk of {} is being replaced", Named(other));
@@ -215,8 +228,11 @@ class Planner {
     if (!broker.pod.empty() && !broker.deleting && !broker.node.empty())
       add(HealStep::Kind::kReplacePod).serves =
           broker.started && Place(broker.id) != nullptr && !Fenced(broker.id);
-    std::string message = why.empty() ? "it gets a new volume and is filled from the others" : why;
-    plan_.ailments.push_back({std::move(trouble.ailment), fmt::format("{}: {}", trouble.sentence, message)});
+    std::string message =
+        why.empty() ? AsSentence(trouble.sentence) +
+                          " The operator replaces the volume, and the data is copied from the other nodes."
+                    : Blocked(trouble.sentence, why);
+    plan_.ailments.push_back({std::move(trouble.ailment), std::move(message)});
   }
 
   static std::string WhyNotBuried(const HealBroker& broker) {
@@ -226,20 +242,21 @@ class Planner {
         return "";
       case NodeState::kNotReady:
         return fmt::format(
-            "Node {0} doesn't answer, and its process may still write: if the machine is off for sure, "
-            "`kubectl "
-            "taint nodes {0} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`, or delete the Node",
+            "Node {0} is not responding, so the Pod may still be writing to its volume; if you are sure that "
+            "the machine is off, run `kubectl taint nodes {0} "
+            "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`, or delete the Node",
             broker.node);
       case NodeState::kReady:
         return fmt::format(
-            "Node {} is ready, yet doesn't end it: see `kubectl describe pod {}` and its kubelet",
+            "Node {} is ready but does not terminate the Pod; see `kubectl describe pod {}` and the log of "
+            "the Node's kubelet",
             broker.node, broker.pod);
       case NodeState::kUnknown:
         break;
     }
     return fmt::format(
-        "the operator can't read Node {}: grant it `get` on Nodes (rbac.readNodes of the chart), or, if the "
-        "machine is off for sure, `kubectl delete pod {} --force`",
+        "the operator cannot read Node {}; grant it `get` on Nodes (rbac.readNodes in the Helm chart), or, "
+        "if you are sure that the machine is off, run `kubectl delete pod {} --force`",
         broker.node, broker.pod);
   }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "operator/reconcile/message_text.h"
 #include "operator/reconcile/rolling/wave.h"
 
 namespace dohle::reconcile {
@@ -22,14 +23,14 @@ std::string WhyNeeded(const Topology& topology, const PartitionPlace& partition,
   const auto others = std::count_if(partition.in_sync.begin(), partition.in_sync.end(),
                                     [&](NodeId id) { return id != broker && Serves(topology, id); });
   if (others == 0) {
-    return fmt::format("{} has no other in-sync replica: what is on the disk may be the last copy",
+    return fmt::format("partition {} has no other in-sync replica, so the disk may hold the last copy",
                        NameOf(topology, partition));
   }
   const auto could_have = static_cast<int64_t>(partition.replicas.size()) - 1;
   const int64_t least = std::min<int64_t>(topology.topics[partition.topic].min_in_sync_replicas, could_have);
   if (others >= least) return "";
-  return fmt::format("{} has {} other in-sync replicas, fewer than {}", NameOf(topology, partition), others,
-                     least);
+  return fmt::format("partition {} has only {} and needs {}", NameOf(topology, partition),
+                     CountText(others, "other in-sync replica"), least);
 }
 
 }  // namespace
@@ -51,7 +52,7 @@ std::string WhyNotEmptied(const Topology& topology, NodeId broker, Emptied empti
   const auto voter =
       std::find_if(voters.begin(), voters.end(), [&](const QuorumVoter& one) { return one.id == broker; });
   if (voter != voters.end() && voter->directory.is_zero())
-    return "it is a voter of a fixed quorum, and would forget what it voted for";
+    return "the node is a voter in a static quorum, and an empty disk would make it forget its votes";
   return WhyNoRestart(topology, broker);
 }
 
@@ -66,8 +67,8 @@ std::string WhyNoRestart(const Topology& topology, NodeId broker) {
   });
   const size_t majority = voters.size() / 2 + 1;
   if (static_cast<size_t>(agree) >= majority) return "";
-  return fmt::format("it is one of {} voters, and without it {} are caught up: the quorum needs {}",
-                     voters.size(), agree, majority);
+  return fmt::format("the quorum needs {} of its {}, but would have {} caught up without this node", majority,
+                     CountText(voters.size(), "voter"), agree);
 }
 
 }  // namespace dohle::reconcile

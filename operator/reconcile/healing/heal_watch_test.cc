@@ -63,7 +63,7 @@ TEST_F(HealWatchTest, ResetsTimerForNewProcess) {
   broker().pod_uid = "b";
   EXPECT_EQ(After(1), 0);
   broker().started = false;
-  EXPECT_EQ(After(10), 0) << "it starts: nobody expects to hear it";
+  EXPECT_EQ(After(10), 0) << "a starting broker is not expected to send heartbeats";
 }
 
 TEST_F(HealWatchTest, ResetsTimerAfterGapInObservations) {
@@ -88,7 +88,7 @@ TEST_F(HealWatchTest, EachRestartWaitsLonger) {
   EXPECT_EQ(broker().healed, 1);
   After(1);
   After(20);
-  EXPECT_FALSE(Restarts()) << "60 s from the first to the second";
+  EXPECT_FALSE(Restarts()) << "the second restart comes 60 s after the first";
   After(40);
   EXPECT_TRUE(Restarts());
   Restart("c");

@@ -39,7 +39,7 @@ env::Task<Status> ThereAndBack(KafkaClient& kafka, const env::Clock& clock, Node
   const auto read = co_await kafka::client::FetchOne(kafka.client, leader, partition, *offset, kPatienceMs);
   if (!read.ok()) co_return read.status();
   if (*read == sent) co_return OkStatus();
-  co_return MakeStatus(StatusCode::kDataLoss, "another record came back than was sent");
+  co_return MakeStatus(StatusCode::kDataLoss, "the fetched record differs from the produced one");
 }
 
 // The number of partitions that are probed concurrently. Probing a hundred brokers sequentially would delay
@@ -51,7 +51,7 @@ env::Task<void> SingThrough(KafkaClient& kafka, const env::Clock& clock,
   // One failure decides the result, and each further partition could take another full timeout.
   if (!song->status.ok()) co_return;
   const env::MonotonicTime begin = clock.Now();
-  Status status = MakeStatus(StatusCode::kUnavailable, "nobody leads it");
+  Status status = MakeStatus(StatusCode::kUnavailable, "the partition has no leader");
   if (partition.leader != kNoNode)
     status = co_await ThereAndBack(kafka, clock, partition.leader, partition.index);
   if (status.ok()) {

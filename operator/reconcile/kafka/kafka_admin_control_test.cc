@@ -57,23 +57,25 @@ TEST(TopologyOfTest, CombinesResponses) {
   EXPECT_EQ(topology.brokers[0].bytes, 14);
   EXPECT_EQ(topology.brokers[0].disk_bytes, 200);
   EXPECT_EQ(topology.brokers[0].disk_free_bytes, 70);
-  EXPECT_EQ(topology.brokers[1].disk_bytes, -1) << "not told";
-  ASSERT_EQ(topology.brokers[0].log_dirs.size(), 3) << "one of them untold";
+  EXPECT_EQ(topology.brokers[1].disk_bytes, -1) << "the broker did not report its disk size";
+  ASSERT_EQ(topology.brokers[0].log_dirs.size(), 3) << "one of the directories was not reported";
   EXPECT_EQ(topology.brokers[0].log_dirs[0].bytes, 12);
   EXPECT_EQ(topology.brokers[0].log_dirs[1].free_bytes, 30);
   EXPECT_TRUE(topology.brokers[2].fenced);
   EXPECT_THAT(topology.brokers[1].failed_directories, ElementsAre("/var/lib/dohle/more/log"));
-  EXPECT_TRUE(topology.brokers[0].failed_directories.empty()) << "that nobody tells says nothing of a disk";
-  EXPECT_FALSE(topology.brokers[0].cordoned) << "in one of two directories only";
+  EXPECT_TRUE(topology.brokers[0].failed_directories.empty())
+      << "a missing response does not mean that a disk has failed";
+  EXPECT_FALSE(topology.brokers[0].cordoned) << "only one of two directories is cordoned";
   EXPECT_TRUE(topology.brokers[1].cordoned);
   ASSERT_EQ(topology.partitions.size(), 4);
   const PartitionPlace& moved = topology.partitions[1];
   EXPECT_EQ(topology.topics[moved.topic].name, "t");
   EXPECT_EQ(moved.index, 1);
-  EXPECT_EQ(moved.bytes, 9) << "of the largest replica";
+  EXPECT_EQ(moved.bytes, 9) << "the size is that of the largest replica";
   EXPECT_THAT(moved.adding, ElementsAre(k2));
   EXPECT_THAT(moved.removing, ElementsAre(k1));
-  EXPECT_FALSE(topology.partitions[2].reassigned()) << "what it takes away is gone: it has ended";
+  EXPECT_FALSE(topology.partitions[2].reassigned())
+      << "the reassignment has ended, because the removed replicas are gone";
   EXPECT_FALSE(topology.partitions[3].reassigned());
   EXPECT_EQ(topology.partitions[3].bytes, 2);
   EXPECT_EQ(topology.quorum.voters[0].ms_since_caught_up, 1'000);
@@ -87,7 +89,7 @@ TEST(TopologyOfTest, SkipsTopicConfigsForSingleBroker) {
   EXPECT_FALSE(WantsTopicConfigs(topology));
   topology.brokers.resize(2);
   topology.brokers[1].fenced = true;
-  EXPECT_TRUE(WantsTopicConfigs(topology)) << "the other comes back";
+  EXPECT_TRUE(WantsTopicConfigs(topology)) << "the other broker is returning";
 }
 
 }  // namespace

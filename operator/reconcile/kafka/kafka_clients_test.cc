@@ -43,7 +43,7 @@ TEST_F(KafkaClientsTest, DropsIdleClients) {
     EXPECT_EQ(clients_.Get("used:9092").value(), used.lock());
   }
   EXPECT_TRUE(old.expired());
-  EXPECT_EQ(held.use_count(), 1) << "only who asked for it has it";
+  EXPECT_EQ(held.use_count(), 1) << "only the caller holds the client";
   EXPECT_FALSE(used.expired());
 }
 

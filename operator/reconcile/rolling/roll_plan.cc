@@ -8,6 +8,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
+#include "operator/reconcile/message_text.h"
 #include "operator/reconcile/rolling/wave.h"
 #include "operator/reconcile/rough_duration.h"
 
@@ -40,14 +41,14 @@ class Planner {
       return std::move(plan_);
     }
     if (brokers_.size() == 1 && !brokers_.front().changing && !brokers_.front().deleting) {
-      Take({brokers_.front().id}, false, "it is the only broker");
+      Take({brokers_.front().id}, false, "this is the only broker");
       return std::move(plan_);
     }
     TakeDead();
     plan_.waits = WhyWait();
     plan_.halted = WhyHalted();
     if (!plan_.wave.empty()) {
-      if (plan_.waits.empty()) plan_.waits = "brokers that serve nobody come first";
+      if (plan_.waits.empty()) plan_.waits = "the brokers that serve no clients restart first";
       return std::move(plan_);
     }
     if (!hold.empty()) {
@@ -60,7 +61,8 @@ class Planner {
     }
     ReturnLeaders(/*all=*/true);
     if (!plan_.leaders_to_return.empty()) {
-      plan_.waits = fmt::format("{} leaders are brought back first", plan_.leaders_to_return.size());
+      plan_.waits = fmt::format("the preferred replica must first take over the leadership of {}",
+                                CountText(plan_.leaders_to_return.size(), "partition"));
       return std::move(plan_);
     }
     TakeWave();
@@ -92,7 +94,7 @@ class Planner {
     if (dead.empty()) return;
     if (topology_ != nullptr) {
       Wave wave = NextWave(*topology_, dead, dead.size());
-      Take(std::move(wave.brokers), false, "nobody is served by it");
+      Take(std::move(wave.brokers), false, "the broker serves no clients");
       return;
     }
     // Without a topology, it is unknown whether these brokers serve. Restart all of them if no broker is
@@ -102,7 +104,7 @@ class Planner {
     });
     if (any_ready && one_is_away) return;
     if (any_ready) dead.resize(1);
-    Take(std::move(dead), false, "its Pod isn't ready");
+    Take(std::move(dead), false, "the Pod is not ready");
   }
 
   // Selects an outdated broker whose Pod has been unready for a while. Its old configuration may be the
@@ -114,7 +116,7 @@ class Planner {
     }
     for (const RollBroker& broker : brokers_) {
       if (!broker.restart || broker.ready || Age(broker) < kSettleMs) continue;
-      return Take({broker.id}, true, "its Pod isn't ready, which the new configuration may mend");
+      return Take({broker.id}, true, "the Pod is not ready, which the new configuration may fix");
     }
   }
 
@@ -124,12 +126,13 @@ class Planner {
       if (broker.deleting) return fmt::format("broker {} is being restarted", id);
       if (broker.changing) return fmt::format("the Pod of broker {} is changing", id);
       if (!broker.pod) return fmt::format("broker {} has no Pod yet", id);
-      if (!broker.ready) return fmt::format("broker {} isn't ready", id);
+      if (!broker.ready) return fmt::format("broker {} is not ready", id);
     }
-    if (topology_ == nullptr) return "no broker tells whether its partitions are in sync";
+    if (topology_ == nullptr)
+      return "no broker answers, so the operator cannot check whether the replicas are in sync";
     for (const RollBroker& broker : brokers_) {
       if (!unfenced_.contains(broker.id))
-        return fmt::format("broker {} isn't registered or is fenced", broker.id.value());
+        return fmt::format("broker {} is not registered or is fenced", broker.id.value());
     }
     return WhyPartitionsWait();
   }
@@ -146,11 +149,11 @@ class Planner {
       if (first_behind == nullptr && lags) first_behind = &partition;
     }
     if (offline > 0) {
-      return fmt::format("{} partitions have no leader, such as {}", offline,
+      return fmt::format("the cluster has {} without a leader, such as {}", CountText(offline, "partition"),
                          NameOf(*topology_, *first_offline));
     }
     if (behind == 0) return "";
-    return fmt::format("{} partitions have replicas that aren't in sync, such as {}", behind,
+    return fmt::format("the cluster has {}, such as {}", CountText(behind, "under-replicated partition"),
                        NameOf(*topology_, *first_behind));
   }
 
@@ -159,7 +162,7 @@ class Planner {
       if (broker.ready) continue;
       if (!broker.trouble.empty()) return broker.trouble;
       if (Age(broker) > limits_.ready_patience_ms)
-        return fmt::format("broker {} hasn't been ready for {}", broker.id.value(),
+        return fmt::format("broker {} has not been ready for {}", broker.id.value(),
                            RoughDuration(Age(broker)));
     }
     return "";
@@ -197,13 +200,14 @@ class Planner {
     }
     std::string reason = std::move(wave.reason);
     if (wave.brokers.back() == controller) {
-      reason = wave.brokers.size() == 1 ? "the active controller is the last"
-                                        : reason + ", the active controller last";
+      reason = wave.brokers.size() == 1 ? "the active controller restarts last"
+                                        : reason + ", and the active controller restarts last";
     }
     Take(std::move(wave.brokers), true, std::move(reason));
     std::string ids;
     for (const NodeId id : plan_.wave) ids += fmt::format("{}{}", ids.empty() ? "" : ", ", id.value());
-    plan_.waits = fmt::format("its wave comes after that of {}; {} more in all", ids, wave.waves_after);
+    plan_.waits = fmt::format("{} {} must restart first (remaining batches: {})",
+                              plan_.wave.size() == 1 ? "broker" : "brokers", ids, wave.waves_after);
   }
 
   const std::vector<RollBroker>& brokers_;

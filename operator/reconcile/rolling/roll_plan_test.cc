@@ -30,20 +30,21 @@ class RollPlanTest : public ::testing::Test {
 
 TEST_F(RollPlanTest, RestartsInWavesWithControllerLast) {
   EXPECT_EQ(Plan(),
-            "restart 0 3: as many at once as may be\n"
-            "others: its wave comes after that of 0, 3; 2 more in all\n");
+            "restart 0 3: the batch is as large as maxUnavailable allows\n"
+            "others: brokers 0, 3 must restart first (remaining batches: 2)\n");
   Restarted({0, 3});
   EXPECT_EQ(Plan(),
-            "restart 1 4: as many at once as may be\n"
-            "others: its wave comes after that of 1, 4; 1 more in all\n");
+            "restart 1 4: the batch is as large as maxUnavailable allows\n"
+            "others: brokers 1, 4 must restart first (remaining batches: 1)\n");
   Restarted({1, 4});
-  EXPECT_EQ(Plan(),
-            "restart 5 2: as many at once as may be, the active controller last\n"
-            "others: its wave comes after that of 5, 2; 0 more in all\n");
+  EXPECT_EQ(
+      Plan(),
+      "restart 5 2: the batch is as large as maxUnavailable allows, and the active controller restarts last\n"
+      "others: brokers 5, 2 must restart first (remaining batches: 0)\n");
   Restarted({5});
   EXPECT_EQ(Plan(),
-            "restart 2: the active controller is the last\n"
-            "others: its wave comes after that of 2; 0 more in all\n");
+            "restart 2: the active controller restarts last\n"
+            "others: broker 2 must restart first (remaining batches: 0)\n");
   Restarted({2});
   EXPECT_EQ(Plan(), "");
 }
@@ -68,27 +69,28 @@ TEST(RollOfRacksTest, TheControllerGoesWithItsRack) {
     return ToText(plan);
   };
   EXPECT_EQ(next(),
-            "restart 1 4 7: as many at once as may be of rack b\n"
-            "others: its wave comes after that of 1, 4, 7; 2 more in all\n");
+            "restart 1 4 7: the batch in rack b is as large as maxUnavailable allows\n"
+            "others: brokers 1, 4, 7 must restart first (remaining batches: 2)\n");
   EXPECT_EQ(next(),
-            "restart 2 5 8: as many at once as may be of rack c\n"
-            "others: its wave comes after that of 2, 5, 8; 1 more in all\n");
+            "restart 2 5 8: the batch in rack c is as large as maxUnavailable allows\n"
+            "others: brokers 2, 5, 8 must restart first (remaining batches: 1)\n");
   EXPECT_EQ(next(),
-            "restart 3 6 0: as many at once as may be of rack a, the active controller last\n"
-            "others: its wave comes after that of 3, 6, 0; 0 more in all\n");
+            "restart 3 6 0: the batch in rack a is as large as maxUnavailable allows, and the active "
+            "controller restarts last\n"
+            "others: brokers 3, 6, 0 must restart first (remaining batches: 0)\n");
   EXPECT_EQ(next(), "");
 }
 
 TEST_F(RollPlanTest, WaitsUntilTheLastWaveIsBack) {
   Restarted({0});
   topology_.partitions[0].in_sync = Ids({1, 2});
-  EXPECT_EQ(Plan(), "others: 1 partitions have replicas that aren't in sync, such as t-0\n");
+  EXPECT_EQ(Plan(), "others: the cluster has 1 under-replicated partition, such as t-0\n");
   topology_.partitions[4].leader = kNoNode;
-  EXPECT_EQ(Plan(), "others: 1 partitions have no leader, such as t-4\n");
+  EXPECT_EQ(Plan(), "others: the cluster has 1 partition without a leader, such as t-4\n");
   topology_.brokers[0].fenced = true;
-  EXPECT_EQ(Plan(), "others: broker 0 isn't registered or is fenced\n");
+  EXPECT_EQ(Plan(), "others: broker 0 is not registered or is fenced\n");
   broker(0).ready = false;
-  EXPECT_EQ(Plan(), "others: broker 0 isn't ready\n");
+  EXPECT_EQ(Plan(), "others: broker 0 is not ready\n");
   broker(0).changing = true;
   EXPECT_EQ(Plan(), "others: the Pod of broker 0 is changing\n");
   broker(0).deleting = true;
@@ -109,7 +111,7 @@ TEST_F(RollPlanTest, RestoresPreferredLeadersBeforeNextWave) {
   topology_.partitions[0].leader = NodeId(1);
   EXPECT_EQ(Plan(),
             "elect t-0\n"
-            "others: 1 leaders are brought back first\n");
+            "others: the preferred replica must first take over the leadership of 1 partition\n");
   // Leaders are also restored after the last wave, but only for brokers that restarted recently.
   Restarted({1, 2, 4, 5});
   EXPECT_EQ(Plan(), "");
@@ -128,49 +130,54 @@ TEST_F(RollPlanTest, RestartsFencedBrokersFirst) {
   }
   topology_.quorum.voters[1].ms_since_caught_up = 20'000;
   EXPECT_EQ(Plan(),
-            "restart 1 4 (no permit): nobody is served by it\n"
-            "others: broker 1 isn't ready\n");
+            "restart 1 4 (no permit): the broker serves no clients\n"
+            "others: broker 1 is not ready\n");
 }
 
 TEST_F(RollPlanTest, RestartsUnreadyServingBrokerAfterDelay) {
   broker(4).ready = false;
   broker(4).since_ms = kNowMs - 5'000;
-  EXPECT_EQ(Plan(), "others: broker 4 isn't ready\n");
+  EXPECT_EQ(Plan(), "others: broker 4 is not ready\n");
   broker(4).since_ms = kNowMs - 40'000;
   EXPECT_EQ(Plan(),
-            "restart 4: its Pod isn't ready, which the new configuration may mend\n"
-            "others: broker 4 isn't ready\n");
+            "restart 4: the Pod is not ready, which the new configuration may fix\n"
+            "others: broker 4 is not ready\n");
 }
 
 TEST_F(RollPlanTest, RestartsOnlyUnreadyBrokersWithoutTopology) {
   EXPECT_EQ(ToText(PlanRoll(brokers_, nullptr, limits_, kNowMs)),
-            "others: no broker tells whether its partitions are in sync\n");
+            "others: no broker answers, so the operator cannot check whether the replicas are in sync\n");
   broker(2).ready = broker(3).ready = false;
   EXPECT_EQ(ToText(PlanRoll(brokers_, nullptr, limits_, kNowMs)),
-            "restart 2 (no permit): its Pod isn't ready\n"
-            "others: broker 2 isn't ready\n");
+            "restart 2 (no permit): the Pod is not ready\n"
+            "others: broker 2 is not ready\n");
   for (RollBroker& broker : brokers_) broker.ready = false;
   EXPECT_EQ(ToText(PlanRoll(brokers_, nullptr, limits_, kNowMs)),
-            "restart 0 1 2 3 4 5 (no permit): its Pod isn't ready\n"
-            "others: broker 0 isn't ready\n");
+            "restart 0 1 2 3 4 5 (no permit): the Pod is not ready\n"
+            "others: broker 0 is not ready\n");
 }
 
 TEST_F(RollPlanTest, RestartsSingleBrokerUnconditionally) {
   brokers_.resize(1);
   EXPECT_EQ(ToText(PlanRoll(brokers_, nullptr, limits_, kNowMs)),
-            "restart 0 (no permit): it is the only broker\n");
+            "restart 0 (no permit): this is the only broker\n");
 }
 
 TEST_F(RollPlanTest, ReportsWhyRollIsHalted) {
   EXPECT_EQ(Plan("the canary fails"), "others: the canary fails\nhalted: the canary fails\n");
   topology_.partitions[0].in_sync = Ids({1, 2});
   EXPECT_EQ(Plan("none catches up"),
-            "others: 1 partitions have replicas that aren't in sync, such as t-0\nhalted: none catches up\n");
+            "others: the cluster has 1 under-replicated partition, such as t-0\n"
+            "halted: none catches up\n");
   broker(5).ready = broker(5).restart = false;
   broker(5).since_ms = kNowMs - limits_.ready_patience_ms - 1'000;
-  EXPECT_EQ(Plan(), "others: broker 5 isn't ready\nhalted: broker 5 hasn't been ready for 10 min\n");
+  EXPECT_EQ(Plan(),
+            "others: broker 5 is not ready\n"
+            "halted: broker 5 has not been ready for 10 min\n");
   broker(5).trouble = "the broker in Pod x crashes";
-  EXPECT_EQ(Plan(), "others: broker 5 isn't ready\nhalted: the broker in Pod x crashes\n");
+  EXPECT_EQ(Plan(),
+            "others: broker 5 is not ready\n"
+            "halted: the broker in Pod x crashes\n");
 }
 
 TEST(MaxUnavailableTest, PercentageOrNumber) {

@@ -100,7 +100,8 @@ class RolledCluster {
       if (static_cast<int>(p.replicas.size()) > min_isr) {
         ASSERT_GE(static_cast<int>(p.in_sync.size()), min_isr) << "partition " << p.index;
       } else {
-        ASSERT_EQ(plan.wave.size(), 1u) << "what can't be kept up goes alone";
+        ASSERT_EQ(plan.wave.size(), 1u)
+            << "a broker whose restart makes a partition unavailable restarts alone";
       }
     }
     size_t there = 0;

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "operator/reconcile/message_text.h"
 #include "operator/reconcile/rough_duration.h"
 
 namespace dohle::reconcile {
@@ -25,14 +26,15 @@ std::string RollWatch::Look(const RollSight& sight) {
 
   if (const int64_t ms = sight.now_ms - leaderless_since_ms_;
       leaderless_since_ms_ >= 0 && ms >= kLeaderlessMs)
-    return fmt::format("{} partitions have had no leader for {}", sight.leaderless, RoughDuration(ms));
+    return fmt::format("the cluster has had {} without a leader for {}",
+                       CountText(sight.leaderless, "partition"), RoughDuration(ms));
   if (const int64_t ms = sight.now_ms - behind_since_ms_; behind_since_ms_ >= 0 && ms >= kNoProgressMs) {
-    return fmt::format("{} partitions lack replicas in sync, and none has caught up for {}", sight.behind,
-                       RoughDuration(ms));
+    return fmt::format("the cluster has {}, and no replica has caught up for {}",
+                       CountText(sight.behind, "under-replicated partition"), RoughDuration(ms));
   }
   if (sight.canary_failing_ms >= kCanaryMs) {
-    return fmt::format("the canary has failed for {}: {}", RoughDuration(sight.canary_failing_ms),
-                       sight.canary_trouble);
+    return fmt::format("the canary (a test write and read) has failed for {}: {}",
+                       RoughDuration(sight.canary_failing_ms), sight.canary_trouble);
   }
   return "";
 }

@@ -20,9 +20,9 @@ TEST_F(RollWatchTest, PartitionsWithoutLeader) {
   sight_.leaderless = 2;
   EXPECT_EQ(After(0), "");
   EXPECT_EQ(After(29), "");
-  EXPECT_EQ(After(1), "2 partitions have had no leader for 30 s");
+  EXPECT_EQ(After(1), "the cluster has had 2 partitions without a leader for 30 s");
   sight_.leaderless = 0;
-  EXPECT_EQ(After(1), "") << "it goes on by itself";
+  EXPECT_EQ(After(1), "") << "the rolling restart resumes automatically";
   sight_.leaderless = 1;
   EXPECT_EQ(After(40), "");
 }
@@ -32,9 +32,10 @@ TEST_F(RollWatchTest, ReplicasThatDontCatchUp) {
   EXPECT_EQ(After(0), "");
   EXPECT_EQ(After(100), "");
   sight_.behind = 9;
-  EXPECT_EQ(After(100), "") << "one more has caught up";
+  EXPECT_EQ(After(100), "") << "another replica has caught up";
   EXPECT_EQ(After(119), "");
-  EXPECT_EQ(After(1), "9 partitions lack replicas in sync, and none has caught up for 2 min");
+  EXPECT_EQ(After(1),
+            "the cluster has 9 under-replicated partitions, and no replica has caught up for 2 min");
   sight_.behind = 8;
   EXPECT_EQ(After(1), "");
 }
@@ -53,7 +54,7 @@ TEST_F(RollWatchTest, HoldsWhenCanaryFails) {
   sight_.canary_failing_ms = 9'000;
   EXPECT_EQ(After(1), "");
   sight_.canary_failing_ms = 12'000;
-  EXPECT_EQ(After(1), "the canary has failed for 10 s: NOT_ENOUGH_REPLICAS");
+  EXPECT_EQ(After(1), "the canary (a test write and read) has failed for 10 s: NOT_ENOUGH_REPLICAS");
 }
 
 TEST_F(RollWatchTest, ResetsTimersForNewRoll) {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
+#include "operator/reconcile/message_text.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -94,7 +95,7 @@ class Conflicts {
     for (const QuorumVoter& voter : quorum.voters) {
       const bool current = is_current(voter);
       if (!current && behind.empty())
-        behind = fmt::format("voter {} of the quorum lags behind", voter.id.value());
+        behind = fmt::format("voter {} has not caught up with the quorum leader", voter.id.value());
       // The quorum does not need a lagging voter, unless it can only reach a majority with lagging voters.
       const bool missed = current || (caught_up < majority && Serves(topology, voter.id));
       const auto it = places_.find(voter.id);
@@ -109,7 +110,8 @@ class Conflicts {
     // A quorum of one or two voters cannot spare any, so the restart has to make it briefly unavailable.
     spare_voters_ = 1;
     for (size_t i = 0; i < voter_.size(); ++i) {
-      if (voter_[i]) alone_[i] = fmt::format("a quorum of {} can spare no voter", quorum.voters.size());
+      if (voter_[i])
+        alone_[i] = fmt::format("a quorum of size {} cannot spare a voter", quorum.voters.size());
     }
   }
 
@@ -126,8 +128,9 @@ class Conflicts {
     if (spare <= 0) {
       for (const size_t member : members) {
         if (alone_[member].empty()) {
-          alone_[member] = fmt::format("{} has {} in-sync replicas and min.insync.replicas {}",
-                                       NameOf(topology, partition), partition.in_sync.size(), min_isr);
+          alone_[member] =
+              fmt::format("partition {} has {} and min.insync.replicas is {}", NameOf(topology, partition),
+                          CountText(partition.in_sync.size(), "in-sync replica"), min_isr);
         }
       }
     } else if (spare == 1) {
@@ -234,13 +237,13 @@ std::vector<std::string> RacksOf(const Topology& topology, const std::vector<Nod
 std::string ReasonOf(const Conflicts& conflicts, const std::vector<size_t>& wave,
                      const std::vector<std::string>& racks, size_t width) {
   if (wave.size() == 1 && !conflicts.alone(wave.front()).empty())
-    return "alone, as " + conflicts.alone(wave.front());
+    return "the broker restarts alone, because " + conflicts.alone(wave.front());
   const std::string& rack = racks[wave.front()];
   const bool one_rack =
       std::all_of(wave.begin(), wave.end(), [&](size_t broker) { return racks[broker] == rack; });
-  const std::string where = one_rack && !rack.empty() ? fmt::format(" of rack {}", rack) : "";
-  if (wave.size() == width) return fmt::format("as many at once as may be{}", where);
-  return fmt::format("as many at once as no partition and no quorum forbids{}", where);
+  const std::string where = one_rack && !rack.empty() ? fmt::format(" in rack {}", rack) : "";
+  if (wave.size() == width) return fmt::format("the batch{} is as large as maxUnavailable allows", where);
+  return fmt::format("the batch{} is as large as the partitions and the quorum can tolerate", where);
 }
 
 // Moves the largest wave to the front and fills it up with brokers from later waves. Places `last` in the

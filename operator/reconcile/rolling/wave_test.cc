@@ -22,7 +22,8 @@ std::string Text(const Wave& wave) {
 }
 
 TEST(WaveTest, WithoutPartitionsTheWidthDecides) {
-  EXPECT_EQ(Text(NextWave(TestTopology(6, 0), All(6), 2)), "0 1: as many at once as may be; 2 after");
+  EXPECT_EQ(Text(NextWave(TestTopology(6, 0), All(6), 2)),
+            "0 1: the batch is as large as maxUnavailable allows; 2 after");
 }
 
 TEST(WaveTest, NeighboursInARingConflict) {
@@ -31,7 +32,7 @@ TEST(WaveTest, NeighboursInARingConflict) {
   for (int id = 0; id < 9; ++id) ring.push_back({id, (id + 1) % 9, (id + 2) % 9});
   AddTopic(topology, "t", 2, ring);
   EXPECT_EQ(Text(NextWave(topology, All(9), 9)),
-            "0 3 6: as many at once as no partition and no quorum forbids; 2 after");
+            "0 3 6: the batch is as large as the partitions and the quorum can tolerate; 2 after");
 }
 
 TEST(WaveTest, RestartsRackTogether) {
@@ -43,16 +44,17 @@ TEST(WaveTest, RestartsRackTogether) {
     }
   }
   AddTopic(topology, "t", 2, all);
-  EXPECT_EQ(Text(NextWave(topology, All(9), 3)), "0 3 6: as many at once as may be of rack a; 2 after");
+  EXPECT_EQ(Text(NextWave(topology, All(9), 3)),
+            "0 3 6: the batch in rack a is as large as maxUnavailable allows; 2 after");
   EXPECT_EQ(Text(NextWave(topology, {NodeId(1), NodeId(2), NodeId(4)}, 3)),
-            "1 4: as many at once as no partition and no quorum forbids of rack b; 1 after");
+            "1 4: the batch in rack b is as large as the partitions and the quorum can tolerate; 1 after");
 }
 
 TEST(WaveTest, UsesBothSpareReplicasOfPartition) {
   Topology topology = TestTopology(5, 0);
   AddTopic(topology, "t", 1, {{0, 1, 2}, {0, 1, 3}});
   EXPECT_EQ(Text(NextWave(topology, All(5), 5)),
-            "0 1 4: as many at once as no partition and no quorum forbids; 1 after");
+            "0 1 4: the batch is as large as the partitions and the quorum can tolerate; 1 after");
 }
 
 TEST(WaveTest, WhatCantBeKeptUpGoesAlone) {
@@ -60,30 +62,34 @@ TEST(WaveTest, WhatCantBeKeptUpGoesAlone) {
   AddTopic(topology, "single", 1, {{0}});
   AddTopic(topology, "strict", 2, {{1, 2}});
   EXPECT_EQ(Text(NextWave(topology, {NodeId(0), NodeId(1)}, 4)),
-            "0: alone, as single-0 has 1 in-sync replicas and min.insync.replicas 1; 1 after");
+            "0: the broker restarts alone, because partition single-0 has 1 in-sync replica and "
+            "min.insync.replicas is 1; 1 after");
   EXPECT_EQ(Text(NextWave(topology, {NodeId(1), NodeId(2)}, 4)),
-            "1: alone, as strict-0 has 2 in-sync replicas and min.insync.replicas 2; 1 after");
+            "1: the broker restarts alone, because partition strict-0 has 2 in-sync replicas and "
+            "min.insync.replicas is 2; 1 after");
 }
 
 TEST(WaveTest, TheQuorumKeepsAMajority) {
   EXPECT_EQ(Text(NextWave(TestTopology(5, 5), All(4), 5)),
-            "0 1: as many at once as no partition and no quorum forbids; 1 after");
+            "0 1: the batch is as large as the partitions and the quorum can tolerate; 1 after");
   Topology lags = TestTopology(5, 3);
   lags.quorum.voters[1].ms_since_caught_up = 6'000;
   EXPECT_EQ(Text(NextWave(lags, {NodeId(0), NodeId(3), NodeId(4)}, 5)),
-            "3 4: as many at once as no partition and no quorum forbids; 0 after");
-  EXPECT_EQ(Text(NextWave(lags, {NodeId(0)}, 5)), ": voter 1 of the quorum lags behind; 0 after");
+            "3 4: the batch is as large as the partitions and the quorum can tolerate; 0 after");
+  EXPECT_EQ(Text(NextWave(lags, {NodeId(0)}, 5)),
+            ": voter 1 has not caught up with the quorum leader; 0 after");
   // The quorum does not need the lagging voter.
   EXPECT_EQ(Text(NextWave(lags, {NodeId(1)}, 5)),
-            "1: as many at once as no partition and no quorum forbids; 0 after");
+            "1: the batch is as large as the partitions and the quorum can tolerate; 0 after");
   EXPECT_EQ(Text(NextWave(TestTopology(2, 1), All(2), 2)),
-            "0: alone, as a quorum of 1 can spare no voter; 1 after");
+            "0: the broker restarts alone, because a quorum of size 1 cannot spare a voter; 1 after");
   // If most voters lag, the quorum needs the lagging ones too, except those that are fenced.
   lags.quorum.voters[0].ms_since_caught_up = 6'000;
-  EXPECT_EQ(Text(NextWave(lags, {NodeId(0), NodeId(1)}, 5)), ": voter 0 of the quorum lags behind; 0 after");
+  EXPECT_EQ(Text(NextWave(lags, {NodeId(0), NodeId(1)}, 5)),
+            ": voter 0 has not caught up with the quorum leader; 0 after");
   lags.brokers[1].fenced = true;
   EXPECT_EQ(Text(NextWave(lags, {NodeId(0), NodeId(1)}, 5)),
-            "1: as many at once as no partition and no quorum forbids; 0 after");
+            "1: the batch is as large as the partitions and the quorum can tolerate; 0 after");
 }
 
 TEST(WaveTest, AVoterThatHasNeverCaughtUpLagsBehind) {
@@ -96,15 +102,17 @@ TEST(WaveTest, PlacesGivenBrokerInLastWave) {
   const auto with_last = [](const Topology& topology, int last, size_t width) {
     return Text(NextWave(topology, All(static_cast<int>(topology.brokers.size())), width, NodeId(last)));
   };
-  EXPECT_EQ(with_last(TestTopology(6, 0), 0, 3), "3 4 5: as many at once as may be; 1 after");
-  EXPECT_EQ(with_last(TestTopology(3, 0), 0, 3), "1 2 0: as many at once as may be; 0 after");
+  EXPECT_EQ(with_last(TestTopology(6, 0), 0, 3),
+            "3 4 5: the batch is as large as maxUnavailable allows; 1 after");
+  EXPECT_EQ(with_last(TestTopology(3, 0), 0, 3),
+            "1 2 0: the batch is as large as maxUnavailable allows; 0 after");
   // Two of three voters never restart together, and a sole voter restarts alone.
   EXPECT_EQ(with_last(TestTopology(3, 3), 2, 3),
-            "0: as many at once as no partition and no quorum forbids; 2 after");
+            "0: the batch is as large as the partitions and the quorum can tolerate; 2 after");
   EXPECT_EQ(with_last(TestTopology(3, 1), 0, 3),
-            "1 2: as many at once as no partition and no quorum forbids; 1 after");
+            "1 2: the batch is as large as the partitions and the quorum can tolerate; 1 after");
   EXPECT_EQ(Text(NextWave(TestTopology(3, 3), {NodeId(2)}, 3, NodeId(2))),
-            "2: as many at once as no partition and no quorum forbids; 0 after");
+            "2: the batch is as large as the partitions and the quorum can tolerate; 0 after");
 }
 
 TEST(WaveTest, AHundredBrokersAndAHundredThousandPartitions) {

@@ -75,14 +75,14 @@ TEST(TopicByteRatesTest, SumsBrokersAndHandlesRestarts) {
   EXPECT_EQ(rates.Of("t").in, 0);
   rates.Add("a", 10'000, {{"t", {100, 10}}});
   rates.Add("b", 10'000, {{"t", {5000, 0}}});
-  EXPECT_EQ(rates.Of("t").in, 0) << "one look tells nothing";
+  EXPECT_EQ(rates.Of("t").in, 0) << "one sample gives no rate";
   rates.Add("a", 20'000, {{"t", {1100, 10}}});
   rates.Add("b", 20'000, {{"t", {5500, 200}}});
   EXPECT_EQ(rates.Of("t").in, 150);
   EXPECT_EQ(rates.Of("t").out, 20);
   rates.Add("a", 30'000, {{"t", {50, 0}}});
   rates.Add("b", 30'000, {});
-  EXPECT_EQ(rates.Of("t").in, 5) << "it started again";
+  EXPECT_EQ(rates.Of("t").in, 5) << "the broker has restarted";
 }
 
 }  // namespace

@@ -31,7 +31,8 @@ env::Task<void> TopicReconciler::Act(Turn* turn) {
   if (MayAct()) co_await Reassign(turn);
   if (MayAct()) co_return;
   for (Item& item : turn->items) {
-    if (item.failure.ok()) item.failure = MakeStatus(StatusCode::kCancelled, "this process leads no more");
+    if (item.failure.ok())
+      item.failure = MakeStatus(StatusCode::kCancelled, "this operator is no longer the leader");
   }
 }
 

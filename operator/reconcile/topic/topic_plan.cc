@@ -8,7 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/api/config_keys.h"
-#include "operator/reconcile/balancing/message_text.h"
+#include "operator/reconcile/message_text.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "operator/reconcile/balancing/balance_plan.h"
 #include "operator/reconcile/balancing/balance_wave.h"
-#include "operator/reconcile/balancing/message_text.h"
 #include "operator/reconcile/byte_size_text.h"
+#include "operator/reconcile/message_text.h"
 #include "operator/reconcile/rough_duration.h"
 
 namespace dohle::reconcile {

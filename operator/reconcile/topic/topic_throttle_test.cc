@@ -50,9 +50,11 @@ TEST(TopicThrottleTest, WhatOthersSetStays) {
   const Values others = {{kLeaderThrottle, "1000"}, {kFollowerThrottle, "1000"}};
   EXPECT_EQ(Plan(kIdle, others, {}, {"t"}), "copy");
   EXPECT_EQ(Plan(kIdle, others, {{"t", "*"}}, {}), "copy");
-  EXPECT_EQ(Plan(kIdle, {{kFollowerThrottle, "1"}}, {}, {}), "copy") << "half of one isn't the operator's";
+  EXPECT_EQ(Plan(kIdle, {{kFollowerThrottle, "1"}}, {}, {}), "copy")
+      << "a partial throttle was not set by the operator";
   EXPECT_EQ(Plan(kIdle, kOurs, {{"t", "0:1"}}, {"t"}), "copy, throttled") << "a list of replicas";
-  EXPECT_EQ(Plan(kCopying, {}, {}, {}), "copy") << "what others copy is theirs to throttle";
+  EXPECT_EQ(Plan(kCopying, {}, {}, {}), "copy")
+      << "the operator does not throttle the reassignments of others";
 }
 
 TEST(TopicThrottleTest, ChangesNothingWhileConfigIsUnknown) {
@@ -61,7 +63,8 @@ TEST(TopicThrottleTest, ChangesNothingWhileConfigIsUnknown) {
   EXPECT_TRUE(plan.may_copy && plan.changes.changes.empty());
   topology.broker_defaults = kOurs;
   plan = PlanTopicThrottle(topology, {"t"});
-  EXPECT_TRUE(!plan.may_copy && plan.changes.changes.empty()) << "a list of others might be overwritten";
+  EXPECT_TRUE(!plan.may_copy && plan.changes.changes.empty())
+      << "a list that another client set could be overwritten";
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "operator/api/time_text.h"
+#include "operator/reconcile/message_text.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -73,29 +74,33 @@ std::string PlanId(const api::UpgradeStatus& status, const FeatureLevels& levels
 std::string Reason(const UpgradeSight& sight, const UpgradePlan& plan) {
   std::string levels;
   for (const auto& [name, level] : plan.raise) {
-    levels +=
-        fmt::format("{}{} {} to {}", levels.empty() ? "" : ", ", name, sight.features.at(name).level, level);
+    levels += fmt::format("{}{} from {} to {}", levels.empty() ? "" : ", ", name,
+                          sight.features.at(name).level, level);
   }
   return fmt::format(
-      "{}: {} brokers run {} since {}; to versions without these levels they can't go back then", levels,
-      sight.brokers.size(), VersionName(plan.status), api::TimeText(plan.status.since_ms));
+      "the operator raises {}, because {} has been running on {} since {}; this rules out a downgrade to "
+      "versions without these levels",
+      levels, VersionName(plan.status), CountText(sight.brokers.size(), "broker"),
+      api::TimeText(plan.status.since_ms));
 }
 
 std::string WhatItWaitsFor(const UpgradeSight& sight, const UpgradePlan& plan) {
-  if (sight.restarting) return "brokers are to be restarted first";
+  if (sight.restarting) return "the rolling restart must finish first";
   const bool approved = sight.approved == plan.status.plan;
   if (sight.well_since_ms < 0) {
-    return approved ? "something is wrong with the Cluster: see Degraded"
-                    : "something is wrong with the Cluster: it soaks anew once nothing is";
+    return approved ? "the cluster is not healthy; see the condition Degraded"
+                    : "the cluster is not healthy, and the soak period starts again when it has recovered";
   }
   if (approved) return "";
   if (sight.spec.features == api::FeatureMode::kManual)
-    return fmt::format("it waits for approval: kubectl dohle approve, with {}", plan.status.plan);
+    return fmt::format("the upgrade waits for approval; run `kubectl dohle approve CLUSTER {}`",
+                       plan.status.plan);
   const int64_t since_ms = std::max(plan.status.since_ms, sight.well_since_ms);
   const int64_t until_ms = since_ms + sight.spec.soak_seconds * int64_t{1000};
   if (sight.now_ms >= until_ms) return "";
-  return fmt::format("it soaks until {}; plan {} can be approved before", api::TimeText(until_ms),
-                     plan.status.plan);
+  return fmt::format(
+      "the soak period lasts until {}; to end it early, run `kubectl dohle approve CLUSTER {}`",
+      api::TimeText(until_ms), plan.status.plan);
 }
 
 }  // namespace
@@ -149,10 +154,11 @@ std::string WhyNotImage(const std::string& image, const api::UpgradeStatus& stat
   for (const auto& [feature, text] : status.levels) {
     const int16_t level = LevelIn(status.levels, feature), most = LevelIn(known->levels, feature);
     if (level <= most) continue;
-    return fmt::format("{} runs {}, which serves {} up to {}, and {} is in force{}: name {} or a later one",
-                       image, known->version.empty() ? "a version" : known->version, feature, most, level,
-                       status.levels_of.empty() ? "" : fmt::format(" (of {})", status.levels_of),
-                       status.image);
+    return fmt::format(
+        "image {} contains {}, which supports {} only up to {}, but the cluster is at level {}{}; use image "
+        "{} or a newer one",
+        image, known->version.empty() ? "an unknown version" : known->version, feature, most, level,
+        status.levels_of.empty() ? "" : fmt::format(" (from {})", status.levels_of), status.image);
   }
   return "";
 }

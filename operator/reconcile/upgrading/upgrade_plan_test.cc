@@ -64,10 +64,12 @@ TEST_F(UpgradePlanTest, LevelsAreRaisedAfterTheSoak) {
   Upgrade();
   const std::string step =
       "image-2 0.2.0 since 1h, levels of 0.1.0\n"
-      "metadata.version 29 to 30: 3 brokers run 0.2.0 since 2026-11-21T13:00:00Z; to versions without these "
-      "levels they can't go back then";
-  const std::string waits = " | blocked: it soaks until 2026-11-22T13:00:00Z; plan " +
-                            PlanUpgrade(sight_, status_).status.plan + " can be approved before";
+      "the operator raises metadata.version from 29 to 30, because 0.2.0 has been running on 3 brokers since "
+      "2026-11-21T13:00:00Z; this rules out a downgrade to versions without these levels";
+  const std::string waits =
+      " | blocked: the soak period lasts until 2026-11-22T13:00:00Z; to end it early, run `kubectl dohle "
+      "approve CLUSTER " +
+      PlanUpgrade(sight_, status_).status.plan + "`";
   EXPECT_EQ(Look(), step + waits);
   Pass(23);
   EXPECT_EQ(Look(), step + waits);
@@ -96,25 +98,29 @@ TEST_F(UpgradePlanTest, RestartsSoakAfterDegradation) {
   Look();
   Pass(20);
   sight_.well_since_ms = -1;
-  EXPECT_NE(Look().find("blocked: something is wrong with the Cluster: it soaks anew once nothing is"),
-            std::string::npos);
+  EXPECT_NE(
+      Look().find(
+          "blocked: the cluster is not healthy, and the soak period starts again when it has recovered"),
+      std::string::npos);
   Pass(1);
   sight_.well_since_ms = sight_.now_ms;
-  EXPECT_NE(Look().find("blocked: it soaks until 2026-11-23T10:00:00Z"), std::string::npos) << Look();
+  EXPECT_NE(Look().find("blocked: the soak period lasts until 2026-11-23T10:00:00Z"), std::string::npos)
+      << Look();
 }
 
 TEST_F(UpgradePlanTest, RestartsComeFirst) {
   sight_.spec.soak_seconds = 0;
   Upgrade();
   sight_.restarting = true;
-  EXPECT_NE(Look().find("blocked: brokers are to be restarted first"), std::string::npos);
+  EXPECT_NE(Look().find("blocked: the rolling restart must finish first"), std::string::npos);
 }
 
 TEST_F(UpgradePlanTest, ManualModeRequiresApproval) {
   sight_.spec.features = api::FeatureMode::kManual;
   Upgrade();
   Pass(1000);
-  EXPECT_NE(Look().find("blocked: it waits for approval: kubectl dohle approve, with " + status_.plan),
+  EXPECT_NE(Look().find("blocked: the upgrade waits for approval; run `kubectl dohle approve CLUSTER " +
+                        status_.plan),
             std::string::npos)
       << Look();
   sight_.approved = "another";
@@ -146,8 +152,8 @@ TEST_F(UpgradePlanTest, RejectsRollbackAfterLevelsAreRaised) {
   Finalize(30, 1);
   Look();
   EXPECT_EQ(WhyNotImage("image-1", status_),
-            "image-1 runs 0.1.0, which serves metadata.version up to 29, and 30 is in force (of 0.2.0): name "
-            "image-2 or a later one");
+            "image image-1 contains 0.1.0, which supports metadata.version only up to 29, but the cluster is "
+            "at level 30 (from 0.2.0); use image image-2 or a newer one");
   EXPECT_EQ(WhyNotImage("image-2", status_), "");
   EXPECT_EQ(WhyNotImage("never-ran", status_), "");
 }
@@ -163,7 +169,8 @@ TEST_F(UpgradePlanTest, KeepsManuallyLoweredLevel) {
 TEST_F(UpgradePlanTest, RaisesOlderClusterToDefaultLevels) {
   Finalize(20, 0);
   sight_.spec.soak_seconds = 0;
-  EXPECT_NE(Look().find("eligible.leader.replicas.version 0 to 1, metadata.version 20 to 29: 3 brokers"),
+  EXPECT_NE(Look().find("eligible.leader.replicas.version from 0 to 1, metadata.version from 20 to 29, "
+                        "because 0.1.0 has been running on 3 brokers"),
             std::string::npos)
       << Look();
 }

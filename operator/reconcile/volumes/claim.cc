@@ -19,7 +19,8 @@ void ReadCondition(const Json& condition, Claim* claim) {
   if (FindString(condition, "status") != "True") return;
   const std::string type = FindString(condition, "type");
   const std::string message = FindString(condition, "message");
-  if (type == "ModifyVolumeError") claim->modify_trouble = message.empty() ? "it says not why" : message;
+  if (type == "ModifyVolumeError")
+    claim->modify_trouble = message.empty() ? "the driver gives no reason" : message;
   Claim::Resize resize = Claim::Resize::kNone;
   if (type == "Resizing") resize = Claim::Resize::kUnderWay;
   if (type == "FileSystemResizePending") resize = Claim::Resize::kFileSystem;

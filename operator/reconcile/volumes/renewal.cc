@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "operator/api/quantity.h"
+#include "operator/reconcile/byte_size_text.h"
+#include "operator/reconcile/message_text.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -40,16 +42,16 @@ int32_t OthersInSync(const PartitionPlace& partition, NodeId id) {
 std::string WhyMissed(const Topology& topology, const PartitionPlace& partition, NodeId id) {
   const int32_t others = OthersInSync(partition, id);
   if (others == 0) {
-    return fmt::format("partition {} has no other replica in sync, and no broker to move to",
+    return fmt::format("partition {} has no other in-sync replica, and no other broker can take its replica",
                        NameOf(topology, partition));
   }
   const int32_t least = topology.topics[partition.topic].min_in_sync_replicas;
   // A partition that already rejects writes is not made worse.
   if (others >= least || static_cast<int32_t>(partition.in_sync.size()) < least) return "";
   return fmt::format(
-      "partition {} would have {} replicas in sync while it is away, fewer than its "
-      "min.insync.replicas of {}, and has no broker to move to",
-      NameOf(topology, partition), others, least);
+      "partition {} would have {} while the broker is down, fewer than its min.insync.replicas of {}, and no "
+      "other broker can take its replica",
+      NameOf(topology, partition), CountText(others, "in-sync replica"), least);
 }
 
 // Returns true if another broker could replace broker `id` as a voter.
@@ -68,31 +70,33 @@ std::string WhyQuorumNeeds(const Topology& topology, NodeId id) {
   const bool votes =
       std::any_of(voters.begin(), voters.end(), [&](const QuorumVoter& voter) { return voter.id == id; });
   if (!votes) return "";
-  if (HasSubstitute(topology, id)) return "it votes until another broker does in its place";
+  if (HasSubstitute(topology, id)) return "another broker must first replace this one as a voter";
   const auto others =
       static_cast<size_t>(std::count_if(voters.begin(), voters.end(), [&](const QuorumVoter& voter) {
         return voter.id != id && CaughtUp(voter);
       }));
   if (others >= voters.size() / 2 + 1) return "";
-  return fmt::format("without its vote there is no majority: {} other voters of {} are caught up", others,
-                     voters.size());
+  return fmt::format(
+      "the quorum would lose its majority without this broker, with only {} of {} voters caught up", others,
+      voters.size());
 }
 
 // Returns a temporary reason not to start a replacement, or "" if there is none.
 std::string WhyNotNow(const Topology& topology, const std::vector<int32_t>& members) {
   for (const int32_t id : members) {
     const BrokerPlace* broker = Find(topology, NodeId(id));
-    if (broker == nullptr || broker->fenced) return fmt::format("broker {} doesn't serve", id);
-    if (broker->cordoned) return fmt::format("broker {} takes no replicas yet", id);
+    if (broker == nullptr || broker->fenced) return fmt::format("broker {} is not serving", id);
+    if (broker->cordoned) return fmt::format("broker {} is still cordoned", id);
   }
   for (const PartitionPlace& partition : topology.partitions) {
     if (partition.reassigned())
-      return fmt::format("partition {} is being moved, among others", NameOf(topology, partition));
+      return fmt::format("partitions are being reassigned, such as {}", NameOf(topology, partition));
     if (partition.in_sync.size() < partition.replicas.size())
-      return fmt::format("partition {} has replicas that aren't in sync", NameOf(topology, partition));
+      return fmt::format("partition {} has replicas that are not in sync", NameOf(topology, partition));
   }
   for (const QuorumVoter& voter : topology.quorum.voters) {
-    if (!CaughtUp(voter)) return fmt::format("voter {} isn't caught up", voter.id.value());
+    if (!CaughtUp(voter))
+      return fmt::format("voter {} has not caught up with the quorum leader", voter.id.value());
   }
   return "";
 }
@@ -121,11 +125,11 @@ bool VotesForGood(const Topology& topology, NodeId id) {
 std::string WhyNever(const Topology& topology, const RenewalCase& what, size_t members) {
   const NodeId id(what.broker);
   if (members < 2)
-    return "it is the only broker, and nobody can hold its replicas meanwhile: add one, or set it back";
+    return "there is no other broker to hold the replicas during the replacement; add a broker, or revert "
+           "the storage change";
   if (VotesForGood(topology, id))
-    return "it is a voter of a quorum that can't change, as the Cluster was made by an older operator: set "
-           "it "
-           "back";
+    return "the broker is a voter in a static quorum, which an older operator created, and cannot lose its "
+           "disk; revert the storage change";
   int64_t moving = 0, held = 0;
   for (const PartitionPlace& partition : topology.partitions) {
     if (!Has(partition.replicas, id)) continue;
@@ -133,21 +137,21 @@ std::string WhyNever(const Topology& topology, const RenewalCase& what, size_t m
     if (HasOtherPlace(topology, partition, id)) {
       moving += partition.bytes;
     } else if (std::string why = WhyMissed(topology, partition, id); !why.empty()) {
-      return why + ": add a broker, or set it back";
+      return why + "; add a broker, or revert the storage change";
     }
   }
   if (what.new_bytes >= 0 && static_cast<double>(held) > kFullest * static_cast<double>(what.new_bytes)) {
     return fmt::format(
-        "it holds {} bytes, more than {:.0f} % of the {} that it would have: ask for more, or "
-        "let topics keep less",
-        held, kFullest * 100, api::FormatQuantity(what.new_bytes));
+        "the broker holds {}, more than {:.0f} % of the new size of {}; request a larger size, or reduce the "
+        "retention of topics",
+        BytesText(static_cast<double>(held)), kFullest * 100, api::FormatQuantity(what.new_bytes));
   }
   const double room = RoomBeside(topology, id);
   if (room >= 0 && static_cast<double>(moving) > room) {
     return fmt::format(
-        "{} bytes have to move to the other brokers, which have room for {:.0f}: give them "
-        "more, or add a broker",
-        moving, room);
+        "{} must move to the other brokers, which have room for only {}; enlarge their volumes, or add a "
+        "broker",
+        BytesText(static_cast<double>(moving)), BytesText(room));
   }
   return "";
 }
@@ -168,12 +172,12 @@ std::vector<const RenewalCase*> InOrder(const std::vector<RenewalCase>& cases, c
 
 std::string WhyRenewed(const api::StorageVolume& volume, const Claim& claim, const VolumeSize& size) {
   if (volume.storage_class_name && *volume.storage_class_name != claim.storage_class) {
-    return fmt::format("volume {} is of storage class {} and shall be of {}", volume.name,
+    return fmt::format("volume {} must change from storage class {} to {}", volume.name,
                        claim.storage_class.empty() ? "none" : claim.storage_class,
                        *volume.storage_class_name);
   }
   if (!size.shrinks) return "";
-  return fmt::format("volume {} has {} and shall have less", volume.name,
+  return fmt::format("volume {} must shrink from its size of {}", volume.name,
                      api::FormatQuantity(claim.requested));
 }
 
@@ -187,7 +191,8 @@ RenewalPlan PlanRenewals(const std::vector<RenewalCase>& cases, const std::vecto
       plan.reason = what->reason;
     } else {
       std::string never = topology == nullptr ? "" : WhyNever(*topology, *what, members.size());
-      if (wait.empty() && topology == nullptr) wait = "no broker tells what there is";
+      if (wait.empty() && topology == nullptr)
+        wait = "no broker answers, so the operator cannot check where the replicas are";
       if (wait.empty() && never.empty()) wait = WhyNotNow(*topology, members);
       if (wait.empty() && never.empty()) {
         plan.broker = what->broker;
@@ -197,22 +202,24 @@ RenewalPlan PlanRenewals(const std::vector<RenewalCase>& cases, const std::vecto
         plan.waiting.push_back({what->broker, what->reason, passes ? wait : std::move(never), passes});
       }
     }
-    if (plan.broker && wait.empty()) wait = fmt::format("broker {} is first", *plan.broker);
+    if (plan.broker && wait.empty())
+      wait = fmt::format("the volumes of broker {} are replaced first", *plan.broker);
   }
   return plan;
 }
 
 std::string WhyNotStopped(const Topology& topology, NodeId id) {
   const BrokerPlace* broker = Find(topology, id);
-  if (broker != nullptr && !broker->cordoned && !broker->fenced) return "it takes new replicas still";
+  if (broker != nullptr && !broker->cordoned && !broker->fenced)
+    return "the broker has not been cordoned yet";
   int64_t left = 0, moving = 0;
   for (const PartitionPlace& partition : topology.partitions) {
     if (!Has(partition.replicas, id)) continue;
     if (partition.reassigned()) ++moving;
     if (HasOtherPlace(topology, partition, id)) ++left;
   }
-  if (moving > 0) return fmt::format("{} replicas are on their way", moving);
-  if (left > 0) return fmt::format("{} replicas are to be moved", left);
+  if (moving > 0) return fmt::format("the brokers are still copying {}", CountText(moving, "replica"));
+  if (left > 0) return fmt::format("{} must still move to other brokers", CountText(left, "replica"));
   for (const PartitionPlace& partition : topology.partitions) {
     if (!Has(partition.replicas, id)) continue;
     if (std::string why = WhyMissed(topology, partition, id); !why.empty()) return why;
@@ -222,11 +229,11 @@ std::string WhyNotStopped(const Topology& topology, NodeId id) {
 
 std::string WhyNotDeleted(const Topology& topology, NodeId id) {
   const BrokerPlace* broker = Find(topology, id);
-  if (broker != nullptr && !broker->fenced) return "its broker serves still";
+  if (broker != nullptr && !broker->fenced) return "the controller has not fenced the broker yet";
   for (const PartitionPlace& partition : topology.partitions) {
     if (!Has(partition.replicas, id)) continue;
     if (Has(partition.in_sync, id) || OthersInSync(partition, id) == 0)
-      return fmt::format("partition {} counts on it", NameOf(topology, partition));
+      return fmt::format("partition {} still depends on the broker's replica", NameOf(topology, partition));
   }
   // While the quorum leader lists the old disk as a caught-up observer, that disk could be added as a voter.
   // After its deletion, such a voter would never respond.
@@ -234,7 +241,8 @@ std::string WhyNotDeleted(const Topology& topology, NodeId id) {
   const bool remembered = std::any_of(observers.begin(), observers.end(), [&](const QuorumVoter& observer) {
     return observer.id == id && CaughtUp(observer);
   });
-  return remembered ? "the quorum hasn't missed it yet" : WhyQuorumNeeds(topology, id);
+  return remembered ? "the quorum leader has not yet noticed that the node has stopped"
+                    : WhyQuorumNeeds(topology, id);
 }
 
 bool IsNeeded(const Topology& topology, NodeId id) {

@@ -35,111 +35,114 @@ TEST(RenewalTest, ReportsWhyVolumeMustBeReplaced) {
   };
   const Claim slow = TestClaim("10Gi", R"({"spec":{"storageClassName":"slow"}})");
   EXPECT_EQ(why("slow", "10Gi", slow), "");
-  EXPECT_EQ(why("", "10Gi", slow), "") << "any class is as good as another";
+  EXPECT_EQ(why("", "10Gi", slow), "") << "any storage class is acceptable";
   EXPECT_EQ(why("slow", "20Gi", slow), "");
-  EXPECT_EQ(why("fast", "20Gi", slow), "volume data is of storage class slow and shall be of fast");
+  EXPECT_EQ(why("fast", "20Gi", slow), "volume data must change from storage class slow to fast");
   EXPECT_EQ(why("fast", "10Gi", TestClaim("10Gi")),
-            "volume data is of storage class none and shall be of fast");
-  EXPECT_EQ(why("slow", "5Gi", slow), "volume data has 10Gi and shall have less");
+            "volume data must change from storage class none to fast");
+  EXPECT_EQ(why("slow", "5Gi", slow), "volume data must shrink from its size of 10Gi");
 }
 
 TEST(RenewalTest, OneBrokerAtATimeTheActiveControllerLast) {
   TestTopology topology({0, 1, 2});
   const Topology& seen = *topology;
   EXPECT_EQ(Plan({Case(0), Case(1), Case(2)}, &seen),
-            "1: class\n2: class | broker 1 is first\n0: class | broker 1 is first\n");
+            "1: class\n"
+            "2: class | the volumes of broker 1 are replaced first\n"
+            "0: class | the volumes of broker 1 are replaced first\n");
   EXPECT_EQ(Plan({Case(0), Case(1), Case(2, true)}, &seen),
-            "2: class\n1: class | broker 2 is first\n0: class | broker 2 is first\n")
-      << "what is begun goes on";
+            "2: class\n"
+            "1: class | the volumes of broker 2 are replaced first\n"
+            "0: class | the volumes of broker 2 are replaced first\n")
+      << "a replacement in progress continues";
   EXPECT_EQ(Plan({Case(0)}, &seen), "0: class\n");
   EXPECT_EQ(Plan({}, &seen), "");
 }
 
 TEST(RenewalTest, WaitsWhileClusterIsUnstable) {
-  EXPECT_EQ(Plan({Case(1)}, nullptr), "1: class | no broker tells what there is\n");
-  EXPECT_EQ(Plan({Case(1, true)}, nullptr), "1: class\n") << "what is begun is known to be";
+  EXPECT_EQ(Plan({Case(1)}, nullptr),
+            "1: class | no broker answers, so the operator cannot check where the replicas are\n");
+  EXPECT_EQ(Plan({Case(1, true)}, nullptr), "1: class\n")
+      << "a replacement in progress is recognized without a topology";
   TestTopology away({0, 1, 2});
   EXPECT_EQ(Plan({Case(1)}, &*away, kThree, "brokers leave"), "1: class | brokers leave\n");
   EXPECT_EQ(Plan({Case(1, true)}, &*away, kThree, "brokers leave"), "1: class | brokers leave\n");
-  EXPECT_EQ(Plan({Case(1)}, &*away, {0, 1, 2, 3}), "1: class | broker 3 doesn't serve\n");
+  EXPECT_EQ(Plan({Case(1)}, &*away, {0, 1, 2, 3}), "1: class | broker 3 is not serving\n");
   away.Fence(2);
-  EXPECT_EQ(Plan({Case(1)}, &*away), "1: class | broker 2 doesn't serve\n");
+  EXPECT_EQ(Plan({Case(1)}, &*away), "1: class | broker 2 is not serving\n");
   TestTopology closed({0, 1, 2});
   closed.Cordon(2);
-  EXPECT_EQ(Plan({Case(1)}, &*closed), "1: class | broker 2 takes no replicas yet\n");
+  EXPECT_EQ(Plan({Case(1)}, &*closed), "1: class | broker 2 is still cordoned\n");
   TestTopology behind({0, 1, 2});
   behind.Topic("t", {{0, 1}});
   behind->partitions[0].in_sync = {k0};
-  EXPECT_EQ(Plan({Case(2)}, &*behind), "2: class | partition t-0 has replicas that aren't in sync\n");
+  EXPECT_EQ(Plan({Case(2)}, &*behind), "2: class | partition t-0 has replicas that are not in sync\n");
   TestTopology moving({0, 1, 2});
   moving.Topic("t", {{0, 1}});
   moving->partitions[0].adding = {k1};
-  EXPECT_EQ(Plan({Case(2)}, &*moving), "2: class | partition t-0 is being moved, among others\n");
+  EXPECT_EQ(Plan({Case(2)}, &*moving), "2: class | partitions are being reassigned, such as t-0\n");
   TestTopology voter({0, 1, 2});
   voter.Behind(1, 60'000);
-  EXPECT_EQ(Plan({Case(2)}, &*voter), "2: class | voter 1 isn't caught up\n");
+  EXPECT_EQ(Plan({Case(2)}, &*voter), "2: class | voter 1 has not caught up with the quorum leader\n");
 }
 
 TEST(RenewalTest, ReportsPermanentObstaclesWithRemedy) {
   TestTopology alone({0});
-  EXPECT_EQ(
-      Plan({Case(0)}, &*alone, {0}),
-      "0: class | it is the only broker, and nobody can hold its replicas meanwhile: add one, or set it "
-      "back (for good)\n");
+  EXPECT_EQ(Plan({Case(0)}, &*alone, {0}),
+            "0: class | there is no other broker to hold the replicas during the replacement; add a broker, "
+            "or revert the storage change (for good)\n");
   TestTopology strict({0, 1, 2});
   strict.Topic("t", {{0, 1, 2}});
-  EXPECT_EQ(Plan({Case(1)}, &*strict), "1: class\n") << "it is copied anew in place";
+  EXPECT_EQ(Plan({Case(1)}, &*strict), "1: class\n") << "the replicas are copied back to the same broker";
   strict->topics[0].min_in_sync_replicas = 3;
-  EXPECT_EQ(
-      Plan({Case(1)}, &*strict),
-      "1: class | partition t-0 would have 2 replicas in sync while it is away, fewer than its "
-      "min.insync.replicas of 3, and has no broker to move to: add a broker, or set it back (for good)\n");
+  EXPECT_EQ(Plan({Case(1)}, &*strict),
+            "1: class | partition t-0 would have 2 in-sync replicas while the broker is down, fewer than its "
+            "min.insync.replicas of 3, and no other broker can take its replica; add a broker, or revert the "
+            "storage change (for good)\n");
   TestTopology large({0, 1, 2});
   large.Topic("t", {{1, 2}});
   large->partitions[0].bytes = 900;
-  EXPECT_EQ(
-      Plan({Case(1)}, &*large),
-      "1: class | it holds 900 bytes, more than 85 % of the 1000 that it would have: ask for more, or let "
-      "topics keep less (for good)\n");
+  EXPECT_EQ(Plan({Case(1)}, &*large),
+            "1: class | the broker holds 900 B, more than 85 % of the new size of 1000; request a larger "
+            "size, or reduce the retention of topics (for good)\n");
   large->partitions[0].bytes = 800;
   for (const int32_t id : kThree) large.Broker(id).disk_bytes = 1000, large.Broker(id).disk_free_bytes = 500;
-  EXPECT_EQ(
-      Plan({Case(1)}, &*large),
-      "1: class | 800 bytes have to move to the other brokers, which have room for 700: give them more, or "
-      "add a broker (for good)\n");
+  EXPECT_EQ(Plan({Case(1)}, &*large),
+            "1: class | 800 B must move to the other brokers, which have room for only 700 B; enlarge their "
+            "volumes, or add a broker (for good)\n");
   TestTopology fixed({0, 1, 2});
   for (QuorumVoter& voter : fixed->quorum.voters) voter.directory = {};
   EXPECT_EQ(Plan({Case(1)}, &*fixed),
-            "1: class | it is a voter of a quorum that can't change, as the Cluster was made by an older "
-            "operator: set it back (for good)\n");
+            "1: class | the broker is a voter in a static quorum, which an older operator created, and "
+            "cannot lose its disk; revert the storage change (for good)\n");
 }
 
 TEST(RenewalTest, StopsBrokerOnlyWhenNothingDependsOnIt) {
   TestTopology topology({0, 1, 2});
   topology.Topic("two", {{1, 2}}).Topic("three", {{0, 1, 2}});
-  EXPECT_EQ(WhyNotStopped(*topology, k1), "it takes new replicas still");
+  EXPECT_EQ(WhyNotStopped(*topology, k1), "the broker has not been cordoned yet");
   topology.Cordon(1);
-  EXPECT_EQ(WhyNotStopped(*topology, k1), "1 replicas are to be moved");
+  EXPECT_EQ(WhyNotStopped(*topology, k1), "1 replica must still move to other brokers");
   topology->partitions[0].adding = {k0};
-  EXPECT_EQ(WhyNotStopped(*topology, k1), "1 replicas are on their way");
+  EXPECT_EQ(WhyNotStopped(*topology, k1), "the brokers are still copying 1 replica");
   topology->partitions[0].adding = {};
   topology->partitions[0].replicas = topology->partitions[0].in_sync = {k0, k2};
   EXPECT_EQ(WhyNotStopped(*topology, k1), "");
   topology->partitions[1].in_sync = {k1};
   EXPECT_EQ(WhyNotStopped(*topology, k1),
-            "partition three-0 has no other replica in sync, and no broker to move to");
+            "partition three-0 has no other in-sync replica, and no other broker can take its replica");
   EXPECT_TRUE(IsNeeded(*topology, k1));
   topology->partitions[1].in_sync = {k0, k1, k2};
   EXPECT_FALSE(IsNeeded(*topology, k1));
   topology.Behind(0, 60'000);
   EXPECT_EQ(WhyNotStopped(*topology, k1),
-            "without its vote there is no majority: 1 other voters of 3 are caught up");
+            "the quorum would lose its majority without this broker, with only 1 of 3 voters caught up");
 }
 
 TEST(RenewalTest, WaitsForSubstituteVoter) {
   TestTopology topology({0, 1, 2, 3}, {0, 1, 2});
   topology.Cordon(1);
-  EXPECT_EQ(WhyNotStopped(*topology, k1), "it votes until another broker does in its place");
+  EXPECT_EQ(WhyNotStopped(*topology, k1), "another broker must first replace this one as a voter");
   topology.Fence(3);
   EXPECT_EQ(WhyNotStopped(*topology, k1), "");
 }
@@ -148,14 +151,14 @@ TEST(RenewalTest, DeletesVolumesOnlyWhenNoPartitionNeedsThem) {
   TestTopology topology({0, 1, 2});
   topology.Topic("three", {{0, 1, 2}});
   topology.Cordon(1);
-  EXPECT_EQ(WhyNotDeleted(*topology, k1), "its broker serves still");
+  EXPECT_EQ(WhyNotDeleted(*topology, k1), "the controller has not fenced the broker yet");
   topology.Fence(1);
-  EXPECT_EQ(WhyNotDeleted(*topology, k1), "partition three-0 counts on it")
-      << "it is in sync, as far as is known";
+  EXPECT_EQ(WhyNotDeleted(*topology, k1), "partition three-0 still depends on the broker's replica")
+      << "the replica is still listed as in sync";
   topology->partitions[0].in_sync = {k0, k2};
   EXPECT_EQ(WhyNotDeleted(*topology, k1), "");
   topology->partitions[0].in_sync = {};
-  EXPECT_EQ(WhyNotDeleted(*topology, k1), "partition three-0 counts on it");
+  EXPECT_EQ(WhyNotDeleted(*topology, k1), "partition three-0 still depends on the broker's replica");
 }
 
 }  // namespace

@@ -8,17 +8,17 @@ namespace dohle::reconcile {
 namespace {
 
 void WaitForFileSystem(const Claim& claim, int64_t mounted_ms, int64_t now_ms, ResizeProgress* progress) {
-  progress->waits = "the storage has grown, and its file system grows next";
+  progress->waits = "the volume has grown, and its file system has not been resized yet";
   const bool patient = now_ms - claim.resize_since_ms < kFileSystemPatienceMs;
   if (claim.resize_since_ms == 0 || mounted_ms == 0 || patient) return;
   if (mounted_ms < claim.resize_since_ms) {
     progress->remount = true;
-    progress->waits = "its file system grows only when it is mounted anew: its broker is to be restarted";
+    progress->waits = "the file system grows only when it is remounted, so the broker must restart";
   } else if (now_ms - mounted_ms >= kFileSystemPatienceMs) {
     progress->failed = true;
     progress->waits =
-        "its file system hasn't grown, though it was mounted anew: see the events of the claim and the log "
-        "of its storage driver";
+        "the file system has not grown, although it was remounted; see the events of the claim and the log "
+        "of the storage driver";
   }
 }
 
@@ -28,19 +28,19 @@ ResizeProgress ProgressOf(const Claim& claim, int64_t mounted_ms, int64_t now_ms
   ResizeProgress progress;
   if (!claim.grows()) {
     if (claim.modify_trouble.empty()) return progress;
-    progress.reason = "its VolumeAttributesClass was changed";
-    progress.waits = fmt::format("the storage refuses it: {}", claim.modify_trouble);
+    progress.reason = "the claim's VolumeAttributesClass has changed";
+    progress.waits = fmt::format("the storage driver rejects the change: {}", claim.modify_trouble);
     progress.failed = true;
     return progress;
   }
-  progress.reason = fmt::format("it grows from {} to {}", api::FormatQuantity(claim.capacity),
+  progress.reason = fmt::format("the volume grows from {} to {}", api::FormatQuantity(claim.capacity),
                                 api::FormatQuantity(claim.requested));
   switch (claim.resize) {
     case Claim::Resize::kNone:
-      progress.waits = "its storage driver hasn't begun";
+      progress.waits = "the storage driver has not started the resize yet";
       break;
     case Claim::Resize::kUnderWay:
-      progress.waits = "the storage is growing";
+      progress.waits = "the storage driver is resizing the volume";
       break;
     case Claim::Resize::kFileSystem:
       WaitForFileSystem(claim, mounted_ms, now_ms, &progress);
@@ -48,7 +48,7 @@ ResizeProgress ProgressOf(const Claim& claim, int64_t mounted_ms, int64_t now_ms
     case Claim::Resize::kFailed:
       progress.failed = true;
       progress.waits =
-          fmt::format("the storage can't grow: {}",
+          fmt::format("the storage driver cannot resize the volume: {}",
                       claim.resize_message.empty() ? "see the claim's events" : claim.resize_message);
       break;
   }

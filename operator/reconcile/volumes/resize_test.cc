@@ -41,38 +41,43 @@ TEST(ResizeTest, ReportsNothingWithoutResize) {
 
 TEST(ResizeTest, TheStorageGrowsThenTheFileSystem) {
   EXPECT_EQ(Progress(Growing(), kThen, kThen),
-            "it grows from 10Gi to 20Gi | its storage driver hasn't begun");
+            "the volume grows from 10Gi to 20Gi | the storage driver has not started the resize yet");
   EXPECT_EQ(Progress(Growing(Condition("Resizing")), kThen, kThen + 60 * kMinute),
-            "it grows from 10Gi to 20Gi | the storage is growing");
+            "the volume grows from 10Gi to 20Gi | the storage driver is resizing the volume");
   EXPECT_EQ(Progress(Growing(Condition("FileSystemResizePending")), kThen - 1, kThen + 4 * kMinute),
-            "it grows from 10Gi to 20Gi | the storage has grown, and its file system grows next");
+            "the volume grows from 10Gi to 20Gi | the volume has grown, and its file system has not been "
+            "resized yet");
 }
 
 TEST(ResizeTest, RemountsOnceWhenFileSystemResizeStalls) {
   const Claim claim = Growing(Condition("FileSystemResizePending"));
-  EXPECT_EQ(
-      Progress(claim, kThen - 1, kThen + 5 * kMinute),
-      "it grows from 10Gi to 20Gi | its file system grows only when it is mounted anew: its broker is to "
-      "be restarted (remount)");
+  EXPECT_EQ(Progress(claim, kThen - 1, kThen + 5 * kMinute),
+            "the volume grows from 10Gi to 20Gi | the file system grows only when it is remounted, so the "
+            "broker must restart (remount)");
   EXPECT_EQ(Progress(claim, 0, kThen + 5 * kMinute),
-            "it grows from 10Gi to 20Gi | the storage has grown, and its file system grows next")
+            "the volume grows from 10Gi to 20Gi | the volume has grown, and its file system has not been "
+            "resized yet")
       << "there is no Pod";
   EXPECT_EQ(Progress(claim, kThen + 5 * kMinute, kThen + 9 * kMinute),
-            "it grows from 10Gi to 20Gi | the storage has grown, and its file system grows next");
+            "the volume grows from 10Gi to 20Gi | the volume has grown, and its file system has not been "
+            "resized yet");
   EXPECT_EQ(Progress(claim, kThen + 5 * kMinute, kThen + 10 * kMinute),
-            "it grows from 10Gi to 20Gi | its file system hasn't grown, though it was mounted anew: see the "
-            "events of the claim and the log of its storage driver (failed)");
+            "the volume grows from 10Gi to 20Gi | the file system has not grown, although it was remounted; "
+            "see the events of the claim and the log of the storage driver (failed)");
 }
 
 TEST(ResizeTest, ReportsStorageErrors) {
   EXPECT_EQ(Progress(Growing(Condition("ControllerResizeError", "quota exceeded")), kThen, kThen),
-            "it grows from 10Gi to 20Gi | the storage can't grow: quota exceeded (failed)");
+            "the volume grows from 10Gi to 20Gi | the storage driver cannot resize the volume: quota "
+            "exceeded (failed)");
   EXPECT_EQ(Progress(Growing("[]", "ControllerResizeInfeasible"), kThen, kThen),
-            "it grows from 10Gi to 20Gi | the storage can't grow: see the claim's events (failed)");
+            "the volume grows from 10Gi to 20Gi | the storage driver cannot resize the volume: see the "
+            "claim's events (failed)");
   EXPECT_EQ(Progress(TestClaim("10Gi", fmt::format(R"({{"status":{{"conditions":{}}}}})",
                                                    Condition("ModifyVolumeError", "no such iops"))),
                      kThen, kThen),
-            "its VolumeAttributesClass was changed | the storage refuses it: no such iops (failed)");
+            "the claim's VolumeAttributesClass has changed | the storage driver rejects the change: no such "
+            "iops (failed)");
 }
 
 }  // namespace

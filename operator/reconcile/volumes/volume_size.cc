@@ -42,16 +42,17 @@ void GrowIfFull(const api::AutoGrow& grow, const Claim& claim, const VolumeUse& 
   if (claim.grows() || claim.capacity < 0 || size->bytes > claim.requested) return;
   if (!Above(use, static_cast<double>(use.of_bytes), grow.when_used_percent)) return;
   const int64_t most = api::ParseQuantity(grow.max_size).value_or(0);
-  const std::string full = fmt::format("it is {} full ({} of {} bytes), more than {} %", Percent(use),
-                                       use.used_bytes, use.of_bytes, grow.when_used_percent);
+  const std::string full = fmt::format("the volume is {} full ({} of {} bytes), above the threshold of {} %",
+                                       Percent(use), use.used_bytes, use.of_bytes, grow.when_used_percent);
   if (size->bytes >= most) {
-    size->limit = fmt::format("{}, and has reached its limit of {}: raise autoGrow.maxSize, or keep less",
-                              full, grow.max_size);
+    size->limit = fmt::format(
+        "{}, and has reached its limit of {}; raise autoGrow.maxSize, or reduce the retention of topics",
+        full, grow.max_size);
     return;
   }
   const int64_t next = NextSize(size->bytes, grow, use, most);
-  size->reason = fmt::format("{}: it grows from {} to {}, {} at most", full, api::FormatQuantity(size->bytes),
-                             api::FormatQuantity(next), grow.max_size);
+  size->reason = fmt::format("{}, so it grows from {} to {} (the limit is {})", full,
+                             api::FormatQuantity(size->bytes), api::FormatQuantity(next), grow.max_size);
   size->bytes = size->grown = next;
 }
 
@@ -102,8 +103,8 @@ VolumeSize SizeOf(const api::StorageVolume& volume, const std::optional<api::Aut
     }
   }
   if (wanted > claim.requested) {
-    size.reason = fmt::format("it grows from {} to {}, as is asked", api::FormatQuantity(claim.requested),
-                              api::FormatQuantity(wanted));
+    size.reason = fmt::format("the volume grows from {} to {}, as the spec requests",
+                              api::FormatQuantity(claim.requested), api::FormatQuantity(wanted));
   }
   if (grow) GrowIfFull(*grow, claim, use, &size);
   return size;

@@ -34,7 +34,8 @@ std::string Size(const std::string& spec_size, const Claim& claim, const std::st
 TEST(VolumeSizeTest, FollowsSizeInSpec) {
   EXPECT_EQ(Size("10Gi", TestClaim("10Gi")), "10Gi (spec 10Gi)");
   EXPECT_EQ(Size("10240Mi", TestClaim("10Gi")), "10Gi (spec 10Gi)");
-  EXPECT_EQ(Size("20Gi", TestClaim("10Gi")), "20Gi (spec 20Gi): it grows from 10Gi to 20Gi, as is asked");
+  EXPECT_EQ(Size("20Gi", TestClaim("10Gi")),
+            "20Gi (spec 20Gi): the volume grows from 10Gi to 20Gi, as the spec requests");
   EXPECT_EQ(Size("5Gi", TestClaim("10Gi")), "10Gi (spec 10Gi) shrinks");
 }
 
@@ -50,19 +51,18 @@ TEST(VolumeSizeTest, KeepsManuallyEnlargedClaim) {
 
 TEST(VolumeSizeTest, GrowsWhenItGetsFull) {
   EXPECT_EQ(Size("10Gi", TestClaim("10Gi"), "40Gi", 7.9), "10Gi (spec 10Gi)");
-  EXPECT_EQ(
-      Size("10Gi", TestClaim("10Gi"), "40Gi", 8),
-      "12800Mi (spec 10Gi, grown 12800Mi): it is 80 % full (8589934592 of 10737418240 bytes), more than "
-      "80 %: it grows from 10Gi to 12800Mi, 40Gi at most");
-  EXPECT_EQ(Size("10Gi", TestClaim("10Gi"), "40Gi"), "10Gi (spec 10Gi)") << "nobody tells";
-  EXPECT_EQ(Size("10Gi", TestClaim("10Gi"), "", 10), "10Gi (spec 10Gi)") << "not asked for";
+  EXPECT_EQ(Size("10Gi", TestClaim("10Gi"), "40Gi", 8),
+            "12800Mi (spec 10Gi, grown 12800Mi): the volume is 80 % full (8589934592 of 10737418240 bytes), "
+            "above the threshold of 80 %, so it grows from 10Gi to 12800Mi (the limit is 40Gi)");
+  EXPECT_EQ(Size("10Gi", TestClaim("10Gi"), "40Gi"), "10Gi (spec 10Gi)")
+      << "the state is not reported by any broker";
+  EXPECT_EQ(Size("10Gi", TestClaim("10Gi"), "", 10), "10Gi (spec 10Gi)") << "autoGrow is not set";
 }
 
 TEST(VolumeSizeTest, TakesAsManyStepsAsAreNeededAtOnce) {
-  EXPECT_EQ(
-      Size("1Gi", TestClaim("1Gi"), "40Gi", 1, 1),
-      "1600Mi (spec 1Gi, grown 1600Mi): it is 100 % full (1073741824 of 1073741824 bytes), more than 80 "
-      "%: it grows from 1Gi to 1600Mi, 40Gi at most");
+  EXPECT_EQ(Size("1Gi", TestClaim("1Gi"), "40Gi", 1, 1),
+            "1600Mi (spec 1Gi, grown 1600Mi): the volume is 100 % full (1073741824 of 1073741824 bytes), "
+            "above the threshold of 80 %, so it grows from 1Gi to 1600Mi (the limit is 40Gi)");
 }
 
 TEST(VolumeSizeTest, KeepsGrownSizeRecordedInClaim) {
@@ -73,18 +73,19 @@ TEST(VolumeSizeTest, KeepsGrownSizeRecordedInClaim) {
   EXPECT_EQ(Size("12Gi", TestClaim("13Gi", grown), "40Gi", 5, 13), "13Gi (spec 12Gi, grown 13Gi)");
   EXPECT_EQ(Size("5Gi", TestClaim("13Gi", grown), "40Gi", 5, 13), "13Gi (spec 5Gi, grown 13Gi)");
   EXPECT_EQ(Size("20Gi", TestClaim("13Gi", grown), "40Gi", 13, 13),
-            "20Gi (spec 20Gi, grown 13Gi): it grows from 13Gi to 20Gi, as is asked");
+            "20Gi (spec 20Gi, grown 13Gi): the volume grows from 13Gi to 20Gi, as the spec requests");
   EXPECT_EQ(Size("10Gi", TestClaim("13Gi", grown), "12Gi", 5, 13), "13Gi (spec 10Gi, grown 13Gi) shrinks")
-      << "the limit is less by now";
+      << "the limit was lowered";
 }
 
 TEST(VolumeSizeTest, NeverGrowsAboveTheLimit) {
   EXPECT_EQ(Size("10Gi", TestClaim("10Gi"), "11Gi", 10),
-            "11Gi (spec 10Gi, grown 11Gi): it is 100 % full (10737418240 of 10737418240 bytes), more than 80 "
-            "%: it grows from 10Gi to 11Gi, 11Gi at most");
-  EXPECT_EQ(Size("10Gi", TestClaim("10Gi"), "10Gi", 9),
-            "10Gi (spec 10Gi) | it is 90 % full (9663676416 of 10737418240 bytes), more than 80 %, and has "
-            "reached its limit of 10Gi: raise autoGrow.maxSize, or keep less");
+            "11Gi (spec 10Gi, grown 11Gi): the volume is 100 % full (10737418240 of 10737418240 bytes), "
+            "above the threshold of 80 %, so it grows from 10Gi to 11Gi (the limit is 11Gi)");
+  EXPECT_EQ(
+      Size("10Gi", TestClaim("10Gi"), "10Gi", 9),
+      "10Gi (spec 10Gi) | the volume is 90 % full (9663676416 of 10737418240 bytes), above the threshold of "
+      "80 %, and has reached its limit of 10Gi; raise autoGrow.maxSize, or reduce the retention of topics");
 }
 
 TEST(VolumeSizeTest, DoesNotGrowWhileResizeIsInProgress) {

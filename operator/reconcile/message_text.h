@@ -1,0 +1,29 @@
+// Helpers for the wording of status messages and events.
+//
+// The reason of a plan step and the explanation of why it is blocked are lower-case clauses, because they are
+// embedded in longer messages. Advice follows after a semicolon. Conditions are complete sentences.
+#pragma once
+
+#include <fmt/core.h>
+
+#include <concepts>
+#include <string>
+#include <string_view>
+
+namespace dohle::reconcile {
+
+// Returns a number with its noun, such as "1 replica" or "3 replicas". The plural must be regular.
+inline std::string CountText(std::integral auto count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+// Capitalizes `clause` and ends it with a period. It must start with an ordinary word, not with a name.
+inline std::string AsSentence(std::string clause) {
+  if (clause.empty()) return clause;
+  if (clause.front() >= 'a' && clause.front() <= 'z')
+    clause.front() = static_cast<char>(clause.front() - 'a' + 'A');
+  if (clause.back() != '.') clause += '.';
+  return clause;
+}
+
+}  // namespace dohle::reconcile
